@@ -36,7 +36,7 @@ export function fingerprintOf(root: unknown): string {
       const { value, get, enumerable } = Object.getOwnPropertyDescriptor(object, name)!;
       return `${describe(name)}${enumerable ? ':' : '~'}${describe(get ?? value)}`;
     });
-    return `{${properties.join()}}`;
+    return `{${properties.join()}}${Object.isFrozen(object) ? 'frozen' : ''}`;
   }
 
   return digestOf(describe(root));

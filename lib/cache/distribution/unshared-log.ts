@@ -3,8 +3,8 @@ import type { KeyWarnings, NamedKey } from '../bus/key-warnings.js';
 /** Why a replica loads for itself despite `distribute`. A reason without advice passes by itself. */
 const ADVICE = {
   class:
-    'it would not arrive the same (reason: class). Pass a "revive" function that rebuilds its classes, nested ones too. ' +
-    'If it has functions, symbols or #private fields, cache plain data or set "distribute: false".',
+    'it would not arrive the same (reason: class). Pass a "revive" function that rebuilds its classes, nested ones too, ' +
+    'and freezes what was frozen. If it has functions, symbols or #private fields, cache plain data or set "distribute: false".',
   size: 'it is over 256 KiB or "maxMessageBytes" (reason: size). Cache smaller parts, or set "distribute: false".',
   'second-cache':
     'an older cache of this node has the same keys (reason: second-cache). Give each cache its own "namespace".',

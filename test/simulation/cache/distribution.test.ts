@@ -133,6 +133,7 @@ describe('a distributed value', () => {
       { at: new Date(5), map: new Map([[1n, new Set('ab')]]), bytes: Buffer.from('x'), no: undefined },
     ],
     ['a cycle', cyclic],
+    ['an object that revive freezes again', Object.freeze({ id: 1 }), { revive: Object.freeze }],
     ['250 kB', 'x'.repeat(250_000)],
     ['a revived entity', new User(), { revive }],
   ])('arrives the same: %s', async (_, value, options = {}) => {
@@ -145,6 +146,7 @@ describe('a distributed value', () => {
   it.each([
     ['an entity without revive', 'class', new User()],
     ['a nested entity', 'class', Object.assign(new User(), { friend: new User() }), { revive }],
+    ['a frozen object', 'class', Object.freeze({ id: 1 })],
     ['a private field', 'class', new Account(5), { revive: () => new Account() }],
     ['a hidden toJSON()', 'class', Object.defineProperty({ secret: 1 }, 'toJSON', { value: () => ({}) })],
     ['a revive that throws', 'class', new User(), { revive: plain => plain.no.such }],
