@@ -2,7 +2,7 @@ import { releaseTime } from '../base/expiring-table.js';
 import type { Moment } from '../base/moment.js';
 import { keyTag } from '../entries/dependencies.js';
 import type { EntryStore } from '../entries/entry-store.js';
-import { slotOfId } from '../entries/entry-table.js';
+import { heldSlotOf } from '../entries/entry-table.js';
 import type { Instant } from './instant.js';
 import type { ValueHeader } from './messages.js';
 
@@ -18,7 +18,7 @@ export class HeldValues {
   constructor(private readonly entries: EntryStore) {}
 
   get(id: string): HeldValue | undefined {
-    const entry = this.entries.table.get(slotOf(id));
+    const entry = this.entries.table.get(heldSlotOf(id));
     return entry !== undefined && this.entries.isFresh(entry) ? (entry.value as HeldValue) : undefined;
   }
 
@@ -29,7 +29,7 @@ export class HeldValues {
     // Readers check the inherited tags, which could be thousands.
     const tags = [keyTag(id), ...header.own.tags];
     const freshUntil = start.processAt + header.freshUntilMs;
-    this.entries.table.set(slotOf(id), {
+    this.entries.table.set(heldSlotOf(id), {
       kind: 'value',
       value,
       tags,
@@ -49,9 +49,4 @@ export class HeldValues {
       hasFailedRecheck: false,
     });
   }
-}
-
-/** No key has such an id. Tools take it for a hashed one, and so do not list it. */
-function slotOf(id: string): string {
-  return slotOfId(`#held ${id}`);
 }

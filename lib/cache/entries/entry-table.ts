@@ -1,11 +1,14 @@
 import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from '../base/invalidation.js';
 import { ExpiringTable } from '../base/expiring-table.js';
 import type { DropReason } from '../bus/uncached-log.js';
-import { ANY_KEY, ANYTHING, isKeyTag, tagsCoveredBy } from './dependencies.js';
+import { ANY_KEY, ANYTHING, isKeyTag, keyTag, tagsCoveredBy } from './dependencies.js';
 import type { LoadOutcome } from './outcome.js';
 
 /** Begins each slot that is not a plain key. */
 const ESCAPE = '\0';
+
+/** Begins the slot of a copy that a home holds. No key has such an id, and tools take it for a hashed one. */
+const HELD = `${ESCAPE}#held `;
 
 /** Inherited tags multiply with the entries that read each other, so a cache holds about this many for each entry. */
 const TAGS_PER_ENTRY = 25;
@@ -31,6 +34,20 @@ export interface Entry extends LoadOutcome {
 export class EntryTable extends ExpiringTable<Entry> {
   override set(slot: string, entry: Entry): void {
     super.set(slot, withinTagBudget(entry, this.tagCount, this.maxRows));
+  }
+
+  /** An entry and the home's copy of it count as one. */
+  override countWithTag(tag: string): number {
+    const slots = this.idsWithTag(tag);
+    const held = new Set(slots.filter(slot => slot.startsWith(HELD)).map(slot => slotOfId(slot.slice(HELD.length))));
+    return slots.length - slots.filter(slot => held.has(slot)).length;
+  }
+
+  /** The key's entry and the home's copy, as far as they exist. The copy lacks the tag that ties it to its key. */
+  peekAll(id: string): Entry[] {
+    const held = this.peek(heldSlotOf(id));
+    const copy = held && { ...held, tags: held.tags.filter(tag => tag !== keyTag(id)) };
+    return [this.peek(slotOfId(id)), copy].filter(entry => entry !== undefined);
   }
 
   /** Includes the entries that were built from those. A slot can occur twice. */
@@ -73,6 +90,10 @@ export function slotOf(path: string, key: string): string {
 export function slotOfId(id: string): string {
   const key = nameOf('', id);
   return key !== undefined && isPlain(key) ? key : ESCAPE + id;
+}
+
+export function heldSlotOf(id: string): string {
+  return HELD + id;
 }
 
 export function idOfSlot(slot: string): string {

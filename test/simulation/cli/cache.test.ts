@@ -55,6 +55,29 @@ describe('find', () => {
     expect(caches[1].stats()).toEqual(before);
   });
 
+  it("reports the copy that a home holds, and counts it once beside the home's own entry", async () => {
+    const { cluster, caches, visit } = await start(2, {
+      cacheOptions: { distribute: true },
+      nodeOptions: { service: 'shop' },
+    });
+    const tool = await visit();
+    // One of these reads is by the key's home.
+    const holders = [];
+    for (const cache of caches) {
+      await cluster.outcome(cache.wrap('a', () => 1, { tags: ['t'] }));
+      await cluster.pass(100);
+      const expected = caches.map(each => Math.min(1, each.stats().entries));
+      for (const name of [key('a'), tag('t')]) {
+        expect(await tool.find(name)).toMatchObject(expected.map(count => ({ found: { count, otherNamespaces: [] } })));
+      }
+      holders.push(...(await tool.find(key('a'))).flatMap(({ found }) => found.entries));
+      await tool.drop(key('a'));
+      await cluster.pass(1_000);
+      expect(caches.map(each => each.stats().entries)).toEqual([0, 0]);
+    }
+    expect(holders).toMatchObject(Array(3).fill({ tags: ['t'], keysRead: [] }));
+  });
+
   it('does not save an entry from eviction', async () => {
     const { caches, visit, fill } = await start(1, { cacheOptions: { maxEntries: 2 } });
     await fill('a', 'b');
