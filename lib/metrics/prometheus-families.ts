@@ -74,7 +74,7 @@ const perType = (definition: Definition, valueOf: (status: CacheStatus) => numbe
 const inState = (definition: Definition, state: CacheStatus['state']): Family =>
   family(definition, [], ({ cacheStatuses: [status] }) => (status ? [{ value: Number(status.state === state) }] : []));
 
-const byReason = (definition: Definition, field: 'flushes' | 'uncached'): Family =>
+const byReason = (definition: Definition, field: 'flushes' | 'uncached' | 'unshared'): Family =>
   family(definition, ['cache', 'reason'], ({ cacheStatuses }) =>
     cacheStatuses.flatMap(({ type, [field]: counts = {} }) =>
       Object.entries(counts).map(([reason, value]) => ({ value, labels: { cache: type, reason } })),
@@ -98,6 +98,7 @@ function cacheFamilies(): Family[] {
     inState(['gwyh_cache_partitioned', '1 while members may be cut off.', 'max'], 'partitioned'),
     byReason(['gwyh_cache_flushes_by_reason_total', 'Flushes that dropped entries.'], 'flushes'),
     byReason(['gwyh_cache_uncached_total', 'Values not stored, or dropped without being named.'], 'uncached'),
+    byReason(['gwyh_cache_unshared_total', 'Loads that stayed local despite distribute.'], 'unshared'),
   ];
 }
 

@@ -19,7 +19,10 @@ const FINDING_MS = 900_000;
 /** Enough for a minute, because a member is asked at most once a second. */
 const MAX_FLUSH_RECORDS = 64;
 
-export type CacheRates = Pick<CacheStatus, 'hits' | 'misses' | 'loads' | 'invalidationsSent' | 'invalidationsReceived'>;
+export type CacheRates = Pick<
+  CacheStatus,
+  'hits' | 'misses' | 'loads' | 'fetches' | 'invalidationsSent' | 'invalidationsReceived'
+>;
 
 /** What successive statuses tell of a member's caches of one type. Times are the member's uptime, ms. */
 export interface CacheTrend {
@@ -63,11 +66,12 @@ export function followCaches(
 }
 
 function ratesOf(before: CacheStatus, after: CacheStatus, seconds: number): CacheRates {
-  const rateOf = (name: keyof CacheRates): number => (after[name] - before[name]) / seconds;
+  const rateOf = (name: keyof CacheRates): number => ((after[name] ?? 0) - (before[name] ?? 0)) / seconds;
   return {
     hits: rateOf('hits'),
     misses: rateOf('misses'),
     loads: rateOf('loads'),
+    fetches: after.fetches === undefined ? undefined : rateOf('fetches'),
     invalidationsSent: rateOf('invalidationsSent'),
     invalidationsReceived: rateOf('invalidationsReceived'),
   };

@@ -1,3 +1,4 @@
+import type { CacheStatus } from '../runtime/index.js';
 import { countCacheProblems, findCacheProblems } from './cache-problems.js';
 import { type CacheRates, flushesWithin } from './cache-trends.js';
 import { handlersOf, type Observation } from './observation.js';
@@ -39,6 +40,7 @@ export function describeCaches(
         entries: entries.length > 0 ? sum(entries, count => count) : undefined,
         figures: measure(replicas),
         verified: countChecks(replicas),
+        unshared: countUnshared(replicas),
         flushes: addCounts(rows.map(row => row.flushes ?? {})),
         problems: countCacheProblems(rows.flatMap(row => row.problems)),
         lostMembers: nameLostMembers(replicas),
@@ -112,7 +114,7 @@ function measure(replicas: readonly Observation[]): CacheFigures | undefined {
   const running = replicas.filter(({ member }) => member.state !== 'down');
   const rates = running.filter(({ isSilent }) => !isSilent).flatMap(({ caches }) => caches?.[0].rates ?? []);
   if (rates.length === 0) return undefined;
-  const totalOf = (name: keyof CacheRates): number => sum(rates, each => each[name]);
+  const totalOf = (name: keyof CacheRates): number => sum(rates, each => each[name] ?? 0);
   const readsPerSecond = totalOf('hits') + totalOf('misses');
   // Each replica sends or receives every invalidation. The median ignores one that is cut off or catches up.
   const invalidations = rates.map(each => each.invalidationsSent + each.invalidationsReceived).sort((a, b) => a - b);
@@ -120,16 +122,24 @@ function measure(replicas: readonly Observation[]): CacheFigures | undefined {
     hitRatio: readsPerSecond > 0 ? totalOf('hits') / readsPerSecond : undefined,
     readsPerSecond,
     loadsPerSecond: totalOf('loads'),
+    fetchesPerSecond: rates.some(({ fetches }) => fetches !== undefined) ? totalOf('fetches') : undefined,
     invalidationsPerSecond: invalidations[invalidations.length >> 1],
     sentPerSecond: totalOf('invalidationsSent'),
     flushesPerMinute: sum(running, countRecentFlushes),
   };
 }
 
+function runningStatuses(replicas: readonly Observation[]): CacheStatus[] {
+  return replicas.filter(({ member }) => member.state !== 'down').flatMap(({ caches }) => caches?.[0].status ?? []);
+}
+
+function countUnshared(replicas: readonly Observation[]): CacheView['unshared'] {
+  const counts = runningStatuses(replicas).flatMap(({ unshared }) => (unshared ? [unshared] : []));
+  return counts.length === 0 ? undefined : addCounts(counts);
+}
+
 function countChecks(replicas: readonly Observation[]): CacheView['verified'] {
-  const statuses = replicas
-    .filter(({ member }) => member.state !== 'down')
-    .flatMap(({ caches }) => caches?.[0].status ?? []);
+  const statuses = runningStatuses(replicas);
   if (statuses.every(({ checks }) => checks === undefined)) return undefined;
   return { checks: sum(statuses, each => each.checks ?? 0), findings: sum(statuses, each => each.findings ?? 0) };
 }

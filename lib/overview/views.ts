@@ -108,6 +108,8 @@ export interface CacheFigures {
   readonly hitRatio?: number;
   readonly readsPerSecond: number;
   readonly loadsPerSecond: number;
+  /** Absent without `distribute`. */
+  readonly fetchesPerSecond?: number;
   /** Those that a replica sends or receives, also from other services. Each counts once. */
   readonly invalidationsPerSecond: number;
   /** The invalidations that these replicas send. */
@@ -128,6 +130,8 @@ export interface CacheView {
   readonly figures?: CacheFigures;
   /** Since the start of the running replicas. Absent if none uses `verify`. */
   readonly verified?: { readonly checks: number; readonly findings: number };
+  /** The loads that stayed local despite `distribute`, by reason, since the start of the running replicas. Absent if none. */
+  readonly unshared?: Readonly<Record<string, number>>;
   /** By reason, since the start of the running replicas. */
   readonly flushes: Readonly<Record<string, number>>;
   readonly problems: readonly Problem[];

@@ -55,9 +55,11 @@ export class Totals {
       hits: stats.hits,
       misses: stats.misses,
       loads: stats.loads,
+      fetches: stats.fetches,
+      unshared: copyUnlessEmpty(this.unshared),
       checks: stats.checks,
       findings: stats.findings,
-      uncached: Object.keys(this.uncached).length === 0 ? undefined : { ...this.uncached },
+      uncached: copyUnlessEmpty(this.uncached),
       invalidationsSent: this.invalidationsSent,
       invalidationsReceived: this.invalidationsReceived,
       flushes: { ...counts },
@@ -68,6 +70,10 @@ export class Totals {
       },
     };
   }
+}
+
+function copyUnlessEmpty(counts: Record<string, number>): Record<string, number> | undefined {
+  return Object.keys(counts).length === 0 ? undefined : { ...counts };
 }
 
 function add(earlier: GwyhCacheStats | undefined, stats: GwyhCacheStats, sign: 1 | -1 = 1): GwyhCacheStats {

@@ -16,6 +16,8 @@ const OPTIONAL_COLUMNS: readonly Column[] = [
   ['CHECKS', ({ checks }) => checks],
   ['FINDINGS', ({ findings }) => findings],
   ['UNCACHED', ({ uncached }) => uncached && formatReasons(uncached)],
+  ['FETCHES', ({ fetches }) => fetches],
+  ['UNSHARED', ({ unshared }) => unshared && formatReasons(unshared)],
 ];
 
 const MAX_REASONS = 2;

@@ -4,9 +4,17 @@ import { byId, onRowSelected, setText, syncChildren } from './elements.js';
 import { formatAge, formatNumber, formatRatio, plural, shorten } from './format.js';
 import { drawRow, type Level, markSelected } from './rows.js';
 
+const LOADS: Chart<keyof CacheFigures> = { field: 'loadsPerSecond', title: 'Loads per second', format: formatNumber };
+const LOADS_AND_FETCHES: Chart<keyof CacheFigures> = {
+  ...LOADS,
+  title: 'Loads and fetches per second',
+  label: 'loaded',
+  compared: { field: 'fetchesPerSecond', label: 'fetched' },
+};
+
 const CHARTS: readonly Chart<keyof CacheFigures>[] = [
   { field: 'hitRatio', title: 'Hit ratio', format: formatRatio },
-  { field: 'loadsPerSecond', title: 'Loads per second', format: formatNumber },
+  LOADS,
   {
     field: 'invalidationsPerSecond',
     label: 'in all',
@@ -51,8 +59,9 @@ export class CachesView {
     if (selected === undefined) return;
     setText(byId('cache-name'), `${shorten(selected.type ?? 'Cache', 20)} of ${shorten(selected.service, 40)}`);
     setText(byId('cache-checks'), describeChecks(selected));
+    setText(byId('cache-unshared'), selected.unshared ? `Unshared loads: ${formatReasons(selected.unshared)}` : '');
     setText(byId('cache-missing'), describeMissing(selected.replicas));
-    drawCharts(byId('cache-charts'), CHARTS, selected.history, selected.figures ?? {});
+    drawCharts(byId('cache-charts'), chartsOf(selected), selected.history, selected.figures ?? {});
     drawReplicas(selected.replicas);
   }
 }
@@ -64,6 +73,11 @@ export function describePartition({ caches }: Snapshot): string {
   if (lost.length === 0) return 'Caches are partitioned. A member or seed does not answer, or has just returned.';
   const more = lost.length > MAX_NAMED ? ` and ${lost.length - MAX_NAMED} more` : '';
   return `Caches are partitioned. Crashed or cut off: ${lost.slice(0, MAX_NAMED).join(', ')}${more}.`;
+}
+
+function chartsOf({ history }: ChartedCache): readonly Chart<keyof CacheFigures>[] {
+  const distributes = history.some(({ fetchesPerSecond }) => fetchesPerSecond !== undefined);
+  return distributes ? CHARTS.map(chart => (chart === LOADS ? LOADS_AND_FETCHES : chart)) : CHARTS;
 }
 
 function drawList(caches: readonly ChartedCache[], selected: ChartedCache | undefined): void {
@@ -78,7 +92,7 @@ function drawList(caches: readonly ChartedCache[], selected: ChartedCache | unde
       type ?? '–',
       reporting,
       ...formatFigures(caches[i]),
-      type ? formatFlushes(flushes) : '–',
+      type ? formatReasons(flushes) : '–',
     ];
     drawRow(row, cells, problems[0]?.level ?? (figures ? 'ok' : 'unknown'));
     markSelected(row, caches[i] === selected);
@@ -94,7 +108,7 @@ function drawReplicas(replicas: readonly CacheReplicaView[]): void {
       problems.map(({ text }) => text).join('\n') || state,
       ...formatFigures(replicas[i]),
       formatNumber(figures?.invalidationsPerSecond),
-      flushes ? formatFlushes(flushes) : '–',
+      flushes ? formatReasons(flushes) : '–',
       lastFlush
         ? `${formatAge(lastFlush.agoMs)} ago: ${lastFlush.reason}, ${formatNumber(lastFlush.entries)} dropped`
         : '–',
@@ -123,7 +137,7 @@ function formatFigures({ entries, figures }: ChartedCache | CacheReplicaView): s
 }
 
 /** The most frequent reason first, as in `4 freeze, 1 join`. */
-function formatFlushes(flushes: ChartedCache['flushes']): string {
-  const reasons = Object.entries(flushes).sort(([, a], [, b]) => b - a);
+function formatReasons(counts: Readonly<Record<string, number>>): string {
+  const reasons = Object.entries(counts).sort(([, a], [, b]) => b - a);
   return reasons.map(([reason, count]) => `${formatNumber(count)} ${reason}`).join(', ') || '0';
 }

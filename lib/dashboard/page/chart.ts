@@ -53,7 +53,7 @@ export function drawChart<Field extends string>(
   const [area, curve, second] = svg.children;
   curve.setAttribute('d', curveOf(runs));
   area.setAttribute('d', runs.map(run => `M${run.join('L')}V100H${run[0].split(' ')[0]}z`).join(''));
-  if (compared !== undefined) second.setAttribute('d', curveOf(runsOf(history, compared, max)));
+  second?.setAttribute('d', compared === undefined ? '' : curveOf(runsOf(history, compared, max)));
   return values.length > 0 ? max : undefined;
 }
 

@@ -7,6 +7,9 @@ export const NEST_NAMESPACE = 'nest';
 /** A member advertises the patterns of a group as names in this namespace, followed by the group's name. */
 export const GROUP_NAMESPACE = 'gwyh.queue:';
 
+/** Begins the full name of each request with which a cache asks the home of a key. */
+export const CACHE_FETCH_PREFIX = 'gwyh.cache\0fetch';
+
 export const PROBE_CHANNEL = 'gwyh.probe';
 
 /**

@@ -67,3 +67,31 @@ it('the dashboard and "cache stats" show a finding of verify', async () => {
   await expect.poll(text('#cache-checks')).toBe('1 finding in 2 checks');
   await expect.poll(text('#cache-replicas tr')).toContain('wrong cache entries');
 });
+
+it('the dashboard and "cache stats" show fetches and unshared loads, which are no problem', async () => {
+  await site.start({});
+  const program = `import { setTimeout as sleep } from 'node:timers/promises';
+    import { GwyhNode } from 'nestjs-gwyh';
+    import { GwyhCache } from 'nestjs-gwyh/cache';
+    const nodes = ['blog', 'blog', 'blog', 'catalog', 'catalog'].map(service => new GwyhNode({ service }));
+    const caches = nodes.map(node => new GwyhCache(node, { distribute: true }));
+    for (const node of nodes) await node.ready();
+    for (let i = 0; ; i++) {
+      for (const cache of caches) await cache.wrap('price:' + i, () => i);
+      await caches[0].wrap('rule:' + i, () => ({ apply() {} }));
+      if (caches[2].stats().fetches === 5) console.log('fetching');
+      await sleep(50);
+    }`;
+  await site.run([process.execPath, '--input-type=module', '-e', program]).prints(/fetching/);
+  const [stats, ...others] = await Promise.all(
+    [['cache', 'stats'], ['services'], ['doctor']].map(args => site.cli(args).ended),
+  );
+  expect(stats.stdout).toMatch(/FETCHES +UNSHARED\n[^]* \d+ class/);
+  for (const { stdout } of others) expect(stdout).not.toContain('fetch');
+  expect(others.map(({ code }) => code)).toEqual([0, 0]);
+  await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
+  await page.click('#to-caches');
+  await expect.poll(text('#cache-unshared')).toMatch(/^Unshared loads: .*\d class/);
+  await expect.poll(text('[data-chart="loadsPerSecond"]')).toMatch(/[1-9][\d.]* fetched/);
+  await screenshots('distribute');
+});

@@ -175,6 +175,14 @@ it("a load has a span between its reader's and its query's, and a hit has none",
   expect([load.parentSpanContext.spanId, idOf(load)]).toEqual([idOf(reader), active]);
 });
 
+it('a fetch has no load span', async () => {
+  const caches = cluster.apps.map(app => new GwyhCache(app.get(GwyhClientProxy).unwrap(), { distribute: true }));
+  await cluster.settle();
+  for (const cache of caches) await cache.wrap('report', () => 1);
+  expect(caches.map(cache => cache.stats().fetches)).toEqual([0, 1]);
+  expect(await spansOf('INTERNAL')).toHaveLength(1);
+});
+
 it("the span of a failed load has the error's type, and not its message", async () => {
   const failing = new GwyhCache(client.unwrap()).wrap('a', () => JSON.parse('secret'));
   await expect(failing).rejects.toThrow(SyntaxError);

@@ -39,6 +39,19 @@ it('the hit ratio covers recent reads, and weighs each replica by its rate', () 
   });
 });
 
+it('fetches and unshared loads are summed over the replicas that distribute', () => {
+  const replicas = [
+    counting('a', { loads: 10 }),
+    counting('b', { fetches: 50, unshared: { home: 1 } }),
+    counting('c', { fetches: 20, unshared: { home: 2, size: 4 } }),
+  ];
+  expect(cacheOf(...replicas)).toMatchObject({
+    figures: { loadsPerSecond: 1, fetchesPerSecond: 7 },
+    unshared: { home: 3, size: 4 },
+  });
+  expect(cacheOf(replicas[0])).toMatchObject({ figures: { fetchesPerSecond: undefined }, unshared: undefined });
+});
+
 it('checks and findings are summed over the replicas that verify', () => {
   const replicas = [
     counting('a', {}),

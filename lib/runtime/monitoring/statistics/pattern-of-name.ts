@@ -1,5 +1,5 @@
 import type { PatternInfo } from './statistics-types.js';
-import { GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../../base/reserved-names.js';
+import { CACHE_FETCH_PREFIX, GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../../base/reserved-names.js';
 
 /** How a served or requested name is listed. Undefined for the built-in handlers, which are not listed. */
 export function patternOfName(fullName: string, hasWildcards = false): PatternInfo | undefined {
@@ -8,6 +8,8 @@ export function patternOfName(fullName: string, hasWildcards = false): PatternIn
   const name = fullName.slice(split + 1);
   const wildcards = hasWildcards || undefined;
   if (namespace === STATUS_NAMESPACE) return undefined;
+  // A fetch that fails harms no caller, and those that succeed would dilute the service's error ratio.
+  if (fullName.startsWith(CACHE_FETCH_PREFIX)) return undefined;
   if (namespace.startsWith(GROUP_NAMESPACE)) {
     return { kind: 'event', pattern: name, queue: namespace.slice(GROUP_NAMESPACE.length), wildcards };
   }

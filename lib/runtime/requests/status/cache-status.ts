@@ -23,6 +23,10 @@ export interface CacheStatus {
   readonly misses: number;
   /** Calls of a loader. For the Keyv store, calls of `set()` that followed a miss. */
   readonly loads: number;
+  /** Values that came from another replica instead of the loader. Present only with `distribute`. */
+  readonly fetches?: number;
+  /** Loads that stayed local despite `distribute`, by reason. Absent if none. */
+  readonly unshared?: Readonly<Record<string, number>>;
   /** Hits that were compared with their loader's value. Present only with `verify`. */
   readonly checks?: number;
   /** Entries that a check has found to be wrong. Present only with `verify`. */
