@@ -1,8 +1,15 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { until } from '../../system/orm/instances.mjs';
 import { gwyh, startShop } from './shop.mjs';
 
+// For the instances and the command line.
+Object.assign(process.env, {
+  GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}`,
+  GWYH_CLUSTER: 'production',
+  GWYH_PEERS: '127.0.0.1:3000,127.0.0.1:3001',
+});
 const { instances, reports } = await startShop({ OBSERVE_APP_KEY: 'test', OBSERVE_APP_SECRET: 'test' });
 const [a, b] = instances;
 
@@ -31,13 +38,25 @@ test('"cache stats" shows the caches of both instances', async () => {
   const rows = await gwyh('cache', 'stats');
   assert.equal(rows.length, 2);
   for (const { caches } of rows) {
-    assert.deepEqual(
-      caches.map(({ entries }) => entries),
-      [1],
-    );
+    assert.equal(caches.length, 1);
+    // The product's home also holds a copy for the other instance.
+    assert.ok([1, 2].includes(caches[0].entries));
     assert.ok(caches[0].hits > 0);
   }
 });
+
+test('an instance fetches a product that the other has loaded', () =>
+  until(async () => {
+    const { id } = JSON.parse(await call(a, 'POST', '/products?name=Milk'));
+    for (const each of instances) assert.equal(await call(each, 'GET', `/products/${id}`), 'Milk');
+    return /^gwyh_cache_fetches_total\{.*\} [1-9]/m.test(await call(b, 'GET', '/metrics'));
+  }));
+
+test('verify checks hits', () =>
+  until(async () => {
+    assert.equal(await nameOn(b), 'Cocoa');
+    return /^gwyh_cache_matched_checks_total\{.*\} [1-9]/m.test(await call(b, 'GET', '/metrics'));
+  }));
 
 test('an event reaches the other instance', async () => {
   await call(a, 'POST', '/orders?name=Tea');

@@ -30,16 +30,22 @@ writeGuideFiles();
 await buildAndCheck('cache-guide.mjs');
 await postgres.stop();
 
+/** Turns on all options of the production checklist, and `distribute`. With `verify: 1`, no read would fetch. */
 function writeGuideFiles() {
   cpSync(join(import.meta.dirname, 'app'), source, { recursive: true });
   for (const name of ['product.entity.ts', 'products.service.ts'])
     cpSync(join(import.meta.dirname, '../../system/orm/app/products', name), join(source, name));
   replaceInFile(join(source, 'products.service.ts'), './product.entity', './product.entity.js');
+  const revive = 'revive: plain => Object.assign(new Product(), plain)';
+  replaceInFile(join(source, 'products.service.ts'), '@GwyhCached({ key: (id', `@GwyhCached({ ${revive}, key: (id`);
   const edit = (before, after) => replaceInFile(join(source, 'app.module.ts'), before, after);
   edit('@Module', "import { DataSource } from 'typeorm';\nimport { ShopModule } from './shop.module.js';\n@Module");
   edit('imports: [', 'imports: [ShopModule,');
   edit('GwyhModule.forRoot()', 'GwyhModule.forRoot({ requests: true })');
-  edit('GwyhCacheModule.forRoot({', 'GwyhCacheModule.forRoot({ transactions: [DataSource],');
+  edit(
+    'GwyhCacheModule.forRoot({',
+    'GwyhCacheModule.forRoot({ transactions: [DataSource], verify: 0.5, partitionTtlMs: 5_000, distribute: true,',
+  );
 }
 
 /** In a network namespace, the default ports are free, and no telemetry can leave the machine. */

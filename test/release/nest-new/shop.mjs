@@ -27,7 +27,9 @@ export async function startShop(variables = {}) {
 }
 
 async function startInstance(port, env) {
-  const child = start(process.execPath, ['dist/main.js'], { env: { ...env, PORT: port } });
+  // With a key, a node does not look for a free port.
+  const bind = env.GWYH_KEYS && { GWYH_BIND: `127.0.0.1:${port}` };
+  const child = start(process.execPath, ['dist/main.js'], { env: { ...env, ...bind, PORT: port } });
   const instance = { child, url: `http://127.0.0.1:${port}`, log: '' };
   for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (instance.log += chunk));
   await until(() => {

@@ -1,4 +1,4 @@
-import { BANK, GUIDE, MIKRO_ORM, TYPEORM_BANK, UNFOLLOWED } from './scenarios.mjs';
+import { BANK, DISTRIBUTE, GUIDE, MIKRO_ORM, TYPEORM_BANK, UNFOLLOWED } from './scenarios.mjs';
 
 const NEST = {
   '@nestjs/common': '11.2.14',
@@ -36,10 +36,11 @@ export const PROJECTS = {
       ...NEST_12,
       ...TYPEORM,
       '@nestjs/typeorm': '12.0.3',
+      'class-transformer': '0.5.1',
       typeorm: '0.3.31',
       'typeorm-transactional': '0.5.0',
     },
-    apps: { typeorm: TYPEORM_BANK, 'typeorm-transactional': BANK, guide: GUIDE },
+    apps: { typeorm: TYPEORM_BANK, 'typeorm-transactional': BANK, guide: GUIDE, distribute: DISTRIBUTE },
   },
   'typeorm-1': {
     packages: { ...NEST, ...TYPEORM, '@nestjs/typeorm': '11.0.3', typeorm: '1.1.4' },

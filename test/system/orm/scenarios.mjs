@@ -292,3 +292,22 @@ export const GUIDE = [
     },
   },
 ];
+
+export const DISTRIBUTE = [
+  ...GUIDE,
+  {
+    title: 'one instance loads a product for all, and each hides its excluded field',
+    async run({ instances, sql }) {
+      const countLoads = async () =>
+        (await callAll(instances, 'probe/state')).reduce((sum, { loads }) => sum + loads, 0);
+      // On a busy machine, a home may answer too late.
+      await until(async () => {
+        const [{ id }] = await sql(`INSERT INTO product (name, cost) VALUES ('Cocoa', 7) RETURNING id`);
+        const before = await countLoads();
+        await assertServed(instances, ['products/findOne', id], { id, name: 'Cocoa' });
+        await assertServed(instances, ['products/findCost', id], 7);
+        return (await countLoads()) === before + 1;
+      });
+    },
+  },
+];

@@ -2,7 +2,7 @@ DROP TABLE IF EXISTS account, note, product;
 DROP ROLE IF EXISTS application;
 
 CREATE TABLE account (id serial PRIMARY KEY, balance integer NOT NULL);
-CREATE TABLE product (id serial PRIMARY KEY, name text NOT NULL);
+CREATE TABLE product (id serial PRIMARY KEY, name text NOT NULL, cost integer);
 CREATE TABLE note (tenant text NOT NULL);
 INSERT INTO note VALUES ('a'), ('b'), ('c');
 ALTER TABLE note ENABLE ROW LEVEL SECURITY;

@@ -1,6 +1,6 @@
-import { Controller, Get, Param, ParseIntPipe, Post, Query } from '@nestjs/common';
+import { Controller, Get, Logger, Param, ParseIntPipe, Post, Query } from '@nestjs/common';
 import { EventPattern, MessagePattern, Payload } from '@nestjs/microservices';
-import { GwyhClientProxy, GwyhNode, GwyhServer } from 'nestjs-gwyh';
+import { GwyhClientProxy, GwyhNode, GwyhServer, OnGwyhMissed, OnGwyhUndelivered } from 'nestjs-gwyh';
 import { registerGwyhMetrics } from 'nestjs-gwyh/prometheus';
 import { register } from 'prom-client';
 import { ProductsService } from './products.service.js';
@@ -26,6 +26,16 @@ export class MessagesController {
   @EventPattern('order.placed')
   recordOrder(@Payload() name: string) {
     this.orders.push(name);
+  }
+
+  @OnGwyhMissed()
+  reportMissed() {
+    Logger.error('Events were missed.');
+  }
+
+  @OnGwyhUndelivered()
+  reportUndelivered() {
+    Logger.error('An event was not delivered.');
   }
 
   @Get('orders')
