@@ -95,11 +95,15 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
         bind: `127.0.0.1:${isFirst ? port : 0}`,
         peers: isFirst ? [] : [`127.0.0.1:${port}`],
       }),
-      GwyhCacheModule.forRoot({ ttlMs: TTL_MS, transactions: contender === 'transactions' ? [database] : [] }),
+      GwyhCacheModule.forRoot({
+        ttlMs: TTL_MS,
+        transactions: contender === 'gwyh' ? [] : [database],
+        distribute: contender === 'distribute',
+      }),
     ],
     catalog: { provide: Catalog, useClass: DecoratedCatalog },
     isConnected: app => app.get(GwyhNode).isReady && app.get(GwyhNode).members().length === REPLICAS - 1,
   };
 };
 
-export const CATALOGS: Record<Contender, Create> = { none, redis, lru, gwyh, transactions: gwyh };
+export const CATALOGS: Record<Contender, Create> = { none, redis, lru, gwyh, transactions: gwyh, distribute: gwyh };

@@ -20,7 +20,12 @@ export interface ShopResult {
   readonly runs: readonly ShopRun[];
 }
 
-/** The figure of gwyh without `transactions` over that of another contender, for each run that has both. */
-export function ratiosOf(runs: readonly ShopRun[], other: Contender, figure: keyof Figures): number[] {
-  return runs.flatMap(({ gwyh, [other]: theirs }) => (gwyh && theirs ? gwyh[figure] / theirs[figure] : []));
+/** The figure of `own` over that of another contender, for each run that has both. */
+export function ratiosOf(
+  runs: readonly ShopRun[],
+  other: Contender,
+  figure: keyof Figures,
+  own: Contender = 'gwyh',
+): number[] {
+  return runs.flatMap(({ [own]: ours, [other]: theirs }) => (ours && theirs ? ours[figure] / theirs[figure] : []));
 }

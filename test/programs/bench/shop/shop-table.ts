@@ -21,6 +21,7 @@ export const SHOP_TITLES: Record<Contender, string> = {
   lru: 'lru-cache with pub/sub',
   gwyh: 'gwyh',
   transactions: 'gwyh with transactions',
+  distribute: 'gwyh with transactions and distribute',
 };
 
 export const SHOP_COLUMNS = ['CPU per request, µs', 'p50, ms', 'p99, ms', 'Loads per 1,000 requests', 'Stale reads'];

@@ -50,6 +50,14 @@ describe('the shop benchmark', () => {
     await expect(measurement.takeTurn([read(1)])).rejects.toThrow('refused');
   });
 
+  it('judges the loads and the latency of distribute against Redis', () => {
+    const runs = [{ distribute: { loadsPerThousand: 28, p50Ms: 1 }, redis: { loadsPerThousand: 20, p50Ms: 2 } }];
+    expect(judge({ runs })).toMatchObject([
+      { measured: 1.4, isMet: false },
+      { measured: 0.5, isMet: true },
+    ]);
+  });
+
   it('judges the median ratio to each contender that was measured', () => {
     const runs = [10, 12, 30].map(cpuUs => ({ gwyh: { cpuUs }, lru: { cpuUs: 10 } }));
     expect(judge({ runs })).toMatchObject([{ row: 'gwyh / lru-cache', measured: 1.2, isMet: false }]);

@@ -1,9 +1,13 @@
 import type { Figures, InvalidationResult } from '../../bench/invalidation/result.js';
 import { type Contender, type HitCache, type NestReader, REPLICAS } from '../../bench/invalidation/workload.js';
 import type { Rounds } from '../../bench/requests/rounds.js';
-import type { ShopResult } from '../../bench/shop/result.js';
+import type { Figures as ShopFigures, ShopResult } from '../../bench/shop/result.js';
 import { SHOP_TITLES } from '../../bench/shop/shop-table.js';
-import { type Contender as ShopContender, WRITE_PERCENT } from '../../bench/shop/workload.js';
+import {
+  type Contender as ShopContender,
+  REPLICAS as SHOP_REPLICAS,
+  WRITE_PERCENT,
+} from '../../bench/shop/workload.js';
 import { medians } from '../../bench/statistics.js';
 import type { TransportsResult } from '../../bench/transports/transports.js';
 import type { SavedRuns } from '../saved-runs.js';
@@ -26,13 +30,26 @@ export function headline(saved: SavedRuns): string {
 function httpRequest(saved: SavedRuns): Rows {
   const [newest] = runsByNode(saved.read<ShopResult>('shop'));
   if (newest === undefined) return [];
-  const describe = (contender: ShopContender): string => {
-    const runs = newest.runs.flatMap(run => run[contender] ?? []);
-    return `${medianText(runs.map(run => run.p50Ms))} ms, for ${medianText(runs.map(run => run.cpuUs / 1_000))} ms of CPU`;
+  const runsOf = (contender: ShopContender): ShopFigures[] => newest.runs.flatMap(run => run[contender] ?? []);
+  const rowOf = (question: string, describe: (runs: ShopFigures[]) => string): Rows[number] => {
+    // The production checklist asks for `transactions`.
+    const ours = [`With \`transactions\`: ${describe(runsOf('transactions'))}`];
+    if (runsOf('distribute').length > 0) ours.push(`with \`distribute\` too: ${describe(runsOf('distribute'))}`);
+    const others = (['none', 'redis', 'lru'] as const).map(
+      other => `${SHOP_TITLES[other]}: ${describe(runsOf(other))}`,
+    );
+    return [question, ours.join('; '), others.join('; ')];
   };
-  const question = `An HTTP request to a shop on PostgreSQL, with ${WRITE_PERCENT} % writes, on ${newest.node}`;
-  const others = (['none', 'redis', 'lru'] as const).map(other => `${SHOP_TITLES[other]}: ${describe(other)}`);
-  return [[question, describe('gwyh'), others.join('; ')]];
+  return [
+    rowOf(
+      `An HTTP request to a shop on PostgreSQL, with ${WRITE_PERCENT} % writes, on ${newest.node}`,
+      runs =>
+        `${medianText(runs.map(run => run.p50Ms))} ms, for ${medianText(runs.map(run => run.cpuUs / 1_000))} ms of CPU`,
+    ),
+    rowOf(`The database's loads per 1,000 such requests, with ${SHOP_REPLICAS} replicas`, runs =>
+      medianText(runs.map(run => run.loadsPerThousand)),
+    ),
+  ];
 }
 
 function invalidation(saved: SavedRuns): Rows {
@@ -65,13 +82,17 @@ function hit(saved: SavedRuns): Rows {
 }
 
 function events(saved: SavedRuns): Rows {
+  return [...eventsTo(saved, 3, 'three'), ...eventsTo(saved, 8, 'eight')];
+}
+
+function eventsTo(saved: SavedRuns, count: number, countText: string): Rows {
   const runs = saved.read<TransportsResult>('transports');
-  const samples = eventSamples(runs.flatMap(run => run.byListeners)).filter(({ listeners }) => listeners === 3);
+  const samples = eventSamples(runs.flatMap(run => run.byListeners)).filter(({ listeners }) => listeners === count);
   if (samples.length === 0) return [];
   const [gwyh, nats] = ['gwyh', 'nats'].map(name => samples.filter(({ transport }) => transport === name));
   return [
     [
-      'Events a second, to three listeners',
+      `Events a second, to ${countText} listeners`,
       medianText(gwyh!.map(each => each.receivedPerSecond)),
       `Nest's NATS transport: ${medianText(nats!.map(each => each.receivedPerSecond))}`,
     ],

@@ -33,7 +33,12 @@ function servicesLine(...cpuMs: number[]): string {
 }
 
 function shopLine(version: string, ...cpuUs: number[]): string {
-  const runs = cpuUs.map(us => ({ gwyh: { cpuUs: us, p50Ms: 1 }, lru: { cpuUs: 200, p50Ms: 2 } }));
+  const runs = cpuUs.map(us => ({
+    gwyh: { cpuUs: us, p50Ms: 1 },
+    transactions: { cpuUs: 2 * us, p50Ms: 3, loadsPerThousand: 60 },
+    distribute: { cpuUs: 3 * us, p50Ms: 4, loadsPerThousand: 20 },
+    lru: { cpuUs: 200, p50Ms: 2 },
+  }));
   return JSON.stringify({ environment: { node: `Node.js ${version}` }, versions: {}, runs });
 }
 
@@ -75,9 +80,18 @@ describe('the performance pages', () => {
       gwyh: { receivedPerSecond: 7, halfLoadLatencyMs: { p99: 9 }, natsLoadLatencyMs: { p99: 2 } },
       nats: { receivedPerSecond: 5, halfLoadLatencyMs: { p99: 4 } },
     };
-    const run = { environment: {}, path: 'veth', versions: {}, byListeners: [{ listeners: 3, transports }] };
+    const run = {
+      environment: {},
+      path: 'veth',
+      versions: {},
+      byListeners: [
+        { listeners: 3, transports },
+        { listeners: 8, transports: { ...transports, gwyh: { ...transports.gwyh, receivedPerSecond: 6 } } },
+      ],
+    };
     const { readme } = renderRuns({ transports: [JSON.stringify(run)] });
     expect(readme).toContain("three listeners | 7 | Nest's NATS transport: 5 |");
+    expect(readme).toContain("eight listeners | 6 | Nest's NATS transport: 5 |");
     expect(readme).toContain("NATS's rate | 2 ms | Nest's NATS transport: 4 ms |");
   });
 
@@ -98,7 +112,10 @@ describe('the performance pages', () => {
       '| Node.js 22, one run |',
       '| gwyh / lru-cache with pub/sub | 4.5 |',
     ]);
-    expect(readme).toMatch(/--- \|\n\| An HTTP request .* on Node.js 24 \| 1 ms, for 0.3 ms of CPU \|/);
+    expect(readme).toMatch(
+      /--- \|\n\| An HTTP request .* on Node.js 24 \| With `transactions`: 3 ms, for 0.6 ms of CPU;/,
+    );
+    expect(readme).toContain('3 replicas | With `transactions`: 60; with `distribute` too: 20 |');
   });
 
   it('show only the faults that were measured', () => {
