@@ -176,7 +176,9 @@ it("a load has a span between its reader's and its query's, and a hit has none",
 });
 
 it('a fetch has no load span', async () => {
-  const caches = cluster.apps.map(app => new GwyhCache(app.get(GwyhClientProxy).unwrap(), { distribute: true }));
+  const caches = cluster.apps.map(
+    app => new GwyhCache(app.get(GwyhClientProxy).unwrap(), { distribute: true, namespace: 'reports' }),
+  );
   await cluster.settle();
   for (const cache of caches) await cache.wrap('report', () => 1);
   expect(caches.map(cache => cache.stats().fetches)).toEqual([0, 1]);
