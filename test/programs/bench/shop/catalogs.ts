@@ -97,8 +97,8 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
       }),
       GwyhCacheModule.forRoot({
         ttlMs: TTL_MS,
-        transactions: contender === 'gwyh' ? [] : [database],
-        distribute: contender === 'distribute',
+        transactions: contender === 'gwyh' || contender === 'distributeOnly' ? [] : [database],
+        distribute: contender === 'distribute' || contender === 'distributeOnly',
       }),
     ],
     catalog: { provide: Catalog, useClass: DecoratedCatalog },
@@ -106,4 +106,12 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
   };
 };
 
-export const CATALOGS: Record<Contender, Create> = { none, redis, lru, gwyh, transactions: gwyh, distribute: gwyh };
+export const CATALOGS: Record<Contender, Create> = {
+  none,
+  redis,
+  lru,
+  gwyh,
+  transactions: gwyh,
+  distributeOnly: gwyh,
+  distribute: gwyh,
+};

@@ -21,6 +21,7 @@ export const SHOP_TITLES: Record<Contender, string> = {
   lru: 'lru-cache with pub/sub',
   gwyh: 'gwyh',
   transactions: 'gwyh with transactions',
+  distributeOnly: 'gwyh with distribute',
   distribute: 'gwyh with transactions and distribute',
 };
 
