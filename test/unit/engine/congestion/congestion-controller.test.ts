@@ -279,7 +279,7 @@ describe('loss on a link that has shown no queue for a while', () => {
     [20, 'steady'],
     [30, 'rate_probe'],
   ])('of %i in 100 leaves a sender without a backlog in the mode %s', (lost, mode) => {
-    lose(5, lost, { isBacklogged: false });
+    lose(10, lost, { isBacklogged: false });
     expect(control.mode).toBe(mode);
   });
 
