@@ -18,7 +18,7 @@ export interface Round {
   readonly settled: number;
   /** Whether there was more to send than the rate let through. */
   readonly isLimited: boolean;
-  /** Whether data has been waiting since well before the round, for the rate or for a window. */
+  /** Whether data keeps waiting, for the rate or for a window. See `MIN_BACKLOG_MS`. */
   readonly isBacklogged: boolean;
   /** Whether the sender was rate-limited throughout, which makes `arrivalRate` a valid sample. */
   readonly isRateSample: boolean;

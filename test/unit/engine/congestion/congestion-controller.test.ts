@@ -283,9 +283,16 @@ describe('loss on a link that has shown no queue for a while', () => {
     expect(control.mode).toBe(mode);
   });
 
+  it('starts no probe once it has ended, as after an outage', () => {
+    lose(1, 0, { missing: 60 });
+    lose(1, 60, { missing: 0 });
+    expect(control.mode).toBe('steady');
+  });
+
   it.each([
     { missing: 90, lost: 25 },
     { sent: 49, missing: 21, lost: 7, settled: 8 },
+    { sent: 48, missing: 31, lost: 43 },
   ])('is not inferred from a burst that the report request has overtaken: %o', round => {
     lose(1, 0, { ...round, isBacklogged: false });
     expect(control.mode).toBe('steady');
