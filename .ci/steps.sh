@@ -47,7 +47,13 @@ timed() {
   shift
   time "$@"
 }
-recorded() { "${@:2}" > >(tee "$scratch/$1.output") 2>&1; }
+recorded() {
+  local status=0
+  { "${@:2}"; } > >(tee "$scratch/$1.output") 2>&1 || status=$?
+  # tee may still be writing. It never ends if the step has left a process behind.
+  timeout 10 tail --pid "$!" --sleep-interval 0.05 --follow /dev/null || true
+  return "$status"
+}
 # `step <name> <command>` goes on after a failure, so that one run shows all of them.
 step() {
   is_selected "$1" || return 0
