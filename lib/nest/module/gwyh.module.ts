@@ -38,6 +38,11 @@ import { internalsOf } from '../../runtime/node-internals.js';
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
 
+// A subclass may have taken any name, and `#private` members fail behind a Proxy.
+const SHUTDOWN_TIMER = Symbol('shutdownTimer');
+const AFTER_GRACE_PERIOD = Symbol('afterGracePeriod');
+const PREPARE_FOR_KILL = Symbol('prepareForKill');
+
 const SHUT_DOWN =
   'The node was closed, because the application has shut down. Await this work in a shutdown hook, such as onApplicationShutdown().';
 
@@ -76,7 +81,7 @@ export class GwyhModule
   implements OnApplicationBootstrap, OnModuleDestroy, BeforeApplicationShutdown, OnApplicationShutdown
 {
   private readonly bootstrap: ModuleBootstrap;
-  private shutdownTimer: NodeJS.Timeout | undefined;
+  private [SHUTDOWN_TIMER]: NodeJS.Timeout | undefined;
 
   /** Called by Nest. Import `GwyhModule.forRoot()` instead. */
   constructor(
@@ -150,38 +155,38 @@ export class GwyhModule
    */
   beforeApplicationShutdown(): void {
     // The last hook is never reached then, but others may still be running.
-    onFailedShutdown(this.moduleRef, () => this.afterGracePeriod(() => this.leave()));
+    onFailedShutdown(this.moduleRef, () => this[AFTER_GRACE_PERIOD](() => this.leave()));
     const httpServer = this.adapterHost.httpAdapter?.getHttpServer() as { readonly listening: boolean } | undefined;
     if (!httpServer?.listening) return;
-    this.shutdownTimer ??= setInterval(() => {
+    this[SHUTDOWN_TIMER] ??= setInterval(() => {
       if (httpServer.listening) return;
       this.server.beginGracePeriod();
-      this.afterGracePeriod(() => this.prepareForKill());
+      this[AFTER_GRACE_PERIOD](() => this[PREPARE_FOR_KILL]());
     }, LISTENING_CHECK_MS);
   }
 
   /** Stops handling events. The node leaves after the last shutdown hook. */
   async onApplicationShutdown(): Promise<void> {
-    clearTimeout(this.shutdownTimer);
+    clearTimeout(this[SHUTDOWN_TIMER]);
     await this.server.close();
     await this.bootstrap.undelivered.settleEvents();
-    this.afterGracePeriod(() => this.prepareForKill());
+    this[AFTER_GRACE_PERIOD](() => this[PREPARE_FOR_KILL]());
   }
 
   /** Replaces the step that was planned before. */
-  private afterGracePeriod(step: () => Promise<void>): void {
-    clearTimeout(this.shutdownTimer);
-    this.shutdownTimer = setTimeout(() => void step(), this.settings.gracePeriodMs).unref();
+  private [AFTER_GRACE_PERIOD](step: () => Promise<void>): void {
+    clearTimeout(this[SHUTDOWN_TIMER]);
+    this[SHUTDOWN_TIMER] = setTimeout(() => void step(), this.settings.gracePeriodMs).unref();
   }
 
   /** An overdue application may be killed at any moment, or may go on sending for minutes. */
-  private async prepareForKill(): Promise<void> {
+  private async [PREPARE_FOR_KILL](): Promise<void> {
     await this.server.close();
     await internalsOf(this.node).announceEnd();
   }
 
   private async leave(): Promise<void> {
-    clearTimeout(this.shutdownTimer);
+    clearTimeout(this[SHUTDOWN_TIMER]);
     this.bootstrap.stop();
     await this.server.close();
     // A test may replace the client with a mock.
