@@ -100,7 +100,7 @@ describe('the segment cache', () => {
           expect(Buffer.concat([...cache.from(stream, 1)]).equals(Buffer.concat(frames.slice(newest)))).toBe(true);
         }
       }),
-      { seed: 3, numRuns: 300 },
+      { seed: 3, numRuns: 500 },
     );
   });
 
