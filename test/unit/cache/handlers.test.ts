@@ -121,6 +121,26 @@ it('a handler stores what it loads, except for what it has invalidated', async (
   expect(await call()).toBe('[false,true]');
 });
 
+it.each([
+  ['its key', 'row', {}],
+  ['a computed tag', 'list', { tags: () => ['rows'] }],
+])('other readers do not share the load of a handler that invalidates %s meanwhile', async (_name, key, options) => {
+  const { call, cache } = await start('route', {
+    async handle() {
+      // The query follows the write, as a loader's second one does, or its first after a fetch with `distribute`.
+      const query = gate();
+      const own = cache.wrap(key, () => query.promise, options);
+      const other = outside(() => cache.wrap(key, () => 'committed', options));
+      await turn();
+      await cache.invalidate('row');
+      await cache.invalidateTag('rows');
+      query.open('uncommitted');
+      return Promise.all([own, other]);
+    },
+  });
+  expect(await call()).toBe('["uncommitted","committed"]');
+});
+
 it('replies that wait for a repeat keep their order', async () => {
   const { call } = await start('request', { handle: shop => byHand(shop).then(() => of(1, 2, 3)) });
   expect(await call()).toEqual([1, 2, 3]);
