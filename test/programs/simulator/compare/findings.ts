@@ -9,16 +9,26 @@ export interface Side {
   runs(seeds: number): Promise<Figures[]>;
 }
 
+/** The known cost of a deliberate change in one scenario. */
+export interface AcceptedCost {
+  readonly reason: string;
+  /** The releases that lack the change. */
+  readonly releases: readonly string[];
+  /** The highest average of each column. A loss cannot be accepted. */
+  readonly limits: Figures;
+}
+
 /** How the candidate differs from one release. */
 interface Difference {
   readonly release: string;
   readonly seeds: number;
   readonly confirmed: readonly Column[];
+  readonly accepted: readonly Column[];
   readonly suspected: readonly Column[];
   readonly better: readonly Column[];
 }
 
-export type Outcome = 'fine' | 'unconfirmed' | 'trade' | 'worse';
+export type Outcome = 'fine' | 'accepted' | 'unconfirmed' | 'trade' | 'worse';
 
 export interface Finding {
   readonly outcome: Outcome;
@@ -26,28 +36,38 @@ export interface Finding {
 }
 
 /** Tests the candidate against each release by itself, because the best of several runs is partly luck. */
-export async function examine(releases: readonly Side[], candidate: Side): Promise<Finding> {
+export async function examine(releases: readonly Side[], candidate: Side, cost?: AcceptedCost): Promise<Finding> {
   const differences: Difference[] = [];
-  for (const release of releases) differences.push(await differenceOf(release, candidate));
+  for (const release of releases) {
+    const limits = cost?.releases.includes(release.label) ? cost.limits : {};
+    differences.push(await differenceOf(release, candidate, limits));
+  }
   return { outcome: outcomeOf(differences), differences };
 }
 
-async function differenceOf(release: Side, candidate: Side): Promise<Difference> {
-  const confirmed: Column[] = [];
+async function differenceOf(release: Side, candidate: Side, limits: Figures): Promise<Difference> {
+  const worse: Column[] = [];
   let suspected = COLUMN_NAMES;
   for (let seeds = 1; ; seeds++) {
     const [before = [], after = []] = await runsOf([release, candidate], seeds);
     const judged = (verdict: Verdict): Column[] =>
-      COLUMN_NAMES.filter(column => !confirmed.includes(column) && verdictOf(before, after, column) === verdict);
-    confirmed.push(...judged('confirmed'));
+      COLUMN_NAMES.filter(column => !worse.includes(column) && verdictOf(before, after, column) === verdict);
+    worse.push(...judged('confirmed'));
+    const accepted = worse.filter(column => isWithinLimit(after, column, limits));
+    const confirmed = worse.filter(column => !accepted.includes(column));
     const stillSuspected = judged('suspected');
     suspected = suspected.filter(column => stillSuspected.includes(column));
     // Once a scenario is known to be worse, only a loss is worth more seeds.
     const needsSeeds = confirmed.length === 0 ? suspected.length > 0 : suspected.some(isLoss);
     if (needsSeeds && seeds < MAX_SEEDS) continue;
     const better = COLUMN_NAMES.filter(column => verdictOf(after, before, column) === 'confirmed');
-    return { release: release.label, seeds, confirmed, suspected, better };
+    return { release: release.label, seeds, confirmed, accepted, suspected, better };
   }
+}
+
+function isWithinLimit(runs: readonly Figures[], column: Column, limits: Figures): boolean {
+  const limit = limits[column];
+  return limit !== undefined && !isLoss(column) && averageOf(runs, column)! <= limit;
 }
 
 /** Waits for all sides even if one fails, because a runner takes one scenario at a time. */
@@ -59,8 +79,9 @@ async function runsOf(sides: readonly Side[], seeds: number): Promise<Figures[][
 
 function outcomeOf(differences: readonly Difference[]): Outcome {
   const worse = differences.filter(({ confirmed }) => confirmed.length > 0);
-  if (worse.length === 0) return differences.some(({ suspected }) => suspected.length > 0) ? 'unconfirmed' : 'fine';
-  return worse.length < differences.length && worse.every(isPaidFor) ? 'trade' : 'worse';
+  if (worse.length > 0) return worse.length < differences.length && worse.every(isPaidFor) ? 'trade' : 'worse';
+  if (differences.some(({ suspected }) => suspected.length > 0)) return 'unconfirmed';
+  return differences.some(({ accepted }) => accepted.length > 0) ? 'accepted' : 'fine';
 }
 
 /** Only fewer losses make up for a loss. */
@@ -84,8 +105,9 @@ export async function findingTable({ differences }: Finding, sides: readonly Sid
   return textTable([seeds === 1 ? '1 seed' : `${seeds} seeds`, ...sides.map(side => side.label), ''], lines);
 }
 
-function remarkOn({ release, confirmed, suspected, better }: Difference, column: Column): string | undefined {
+function remarkOn({ release, confirmed, accepted, suspected, better }: Difference, column: Column): string | undefined {
   if (confirmed.includes(column)) return `WORSE than ${release}`;
+  if (accepted.includes(column)) return `worse than ${release} (accepted)`;
   if (suspected.includes(column)) return `perhaps worse than ${release}`;
   return better.includes(column) ? `better than ${release}` : undefined;
 }

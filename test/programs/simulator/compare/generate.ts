@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { teller } from '../program.js';
+import { ACCEPTED_COSTS } from './accepted-costs.js';
 import { examine, findingTable, type Outcome, type Side } from './findings.js';
 import { drawPlan } from './generated/draw-plan.js';
 import { RunError, Runner } from './runner.js';
@@ -20,6 +21,7 @@ export async function compareGenerated(options: GenerateOptions): Promise<boolea
   const runners = [...releases, candidate].map(commit => new Runner(commit));
   const outcomes: Record<Outcome | 'failed', number[]> = {
     fine: [],
+    accepted: [],
     unconfirmed: [],
     trade: [],
     worse: [],
@@ -65,10 +67,12 @@ async function compareScenario(number: number, runners: readonly Runner[], optio
         Array.from({ length }, (_, i) => firstSeed + i),
       ),
   }));
-  const finding = await examine(sides.slice(0, -1), sides.at(-1)!);
+  const cost = ACCEPTED_COSTS[number];
+  const finding = await examine(sides.slice(0, -1), sides.at(-1)!, cost);
   if (finding.outcome === 'fine' && options.numbers.length > 1) return 'fine';
 
   print(`Scenario ${number}: ${finding.outcome}\n${planText(number)}\n${await findingTable(finding, sides)}`);
+  if (cost !== undefined) print(`Accepted beside ${cost.releases.join(' and ')}: ${cost.reason}`);
   for (const runner of options.printsWarnings ? runners : []) {
     for (const warning of (await runner.run(number, firstSeed)).warnings) print(`${runner.label}: ${warning}`);
   }

@@ -87,6 +87,19 @@ describe('examine()', () => {
     expect(await outcomeOf(safe, { lost: 0, bytes: 1e6 }, safe)).toBe('worse');
   });
 
+  it.each([
+    ['a column within its limit', 'old', () => ({ warnings: 6 }), 'accepted'],
+    ['a column beyond its limit', 'old', () => ({ warnings: 8 }), 'worse'],
+    ['another release', 'older', () => ({ warnings: 6 }), 'worse'],
+    ['a loss within its limit', 'old', () => ({ lost: 1 }), 'worse'],
+    ['another column that needs more seeds', 'old', seed => ({ warnings: 6, p99Ms: seed % 2 ? 100 : 400 }), 'worse'],
+  ])('with an accepted cost, judges %s', async (_, label, changesOf, outcome) => {
+    const figures = { warnings: 0, lost: 0, p99Ms: 100 };
+    const cost = { reason: 'A new warning.', releases: ['old'], limits: { warnings: 7, lost: 7 } };
+    const candidate = side('new', seed => ({ ...figures, ...changesOf(seed) }));
+    expect(await examine([side(label, () => figures)], candidate, cost)).toMatchObject({ outcome });
+  });
+
   it('prints the figures of every release', async () => {
     const sides = [100, 400, 410].map((p99Ms, i) => side(`v${i}`, () => ({ p99Ms })));
     const finding = await examine(sides.slice(0, 2), sides[2]);
