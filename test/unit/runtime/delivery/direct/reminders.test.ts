@@ -32,6 +32,22 @@ describe('a reminder', () => {
     expect(lates.slice(lates.findIndex(late => late > 0)).includes(undefined)).toBe(isReminded);
   });
 
+  it.each([
+    { silentAfterMs: 2_500, reminders: 1 },
+    { silentAfterMs: 3_700, reminders: 1 },
+    { silentAfterMs: 6_500, reminders: 0 },
+  ])(
+    'replaces the forewarning of a congested stream that falls silent before it: %j',
+    ({ silentAfterMs, reminders }) => {
+      const listener = lab.add({ names: ['a'] });
+      lab.emit('a');
+      lab.pass(silentAfterMs);
+      listener.setPath('silent');
+      lab.pass(2_000);
+      expect(bystander.take('eventPositions').filter(({ late }) => late === undefined)).toHaveLength(reminders);
+    },
+  );
+
   it('names an earlier event if the listener stops listening to the last one', () => {
     const listener = lab.add({ names: ['a', 'b'] });
     listener.setPath('silent');
