@@ -63,7 +63,20 @@ const SCENARIOS = {
   },
 };
 
+/**
+ * With packet loss, an emitter can take a cut for a full link, or need over 9 s to catch up afterwards. It then warns of
+ * events that are indeed late. This share of the seeds may end so.
+ */
+const WARNED_SHARE = 0.04;
+
+/** Whether the instance handled an event of that origin over 15 s after its emit. */
+function wasLate({ events }, { handledAt }, { reason, origin }) {
+  const ofOrigin = events.filter(event => event.origin.node.id === origin?.id);
+  return reason === 'delayed' && ofOrigin.some(event => handledAt.get(event.number) > event.at + 15_000);
+}
+
 export function testNoFalseAlarm(seeds: number[]) {
+  let spareWarnings = Math.floor(WARNED_SHARE * seeds.length);
   describe.each(Object.keys(SCENARIOS))('%s', name => {
     it.each(seeds)('everything is handled and nothing is reported, seed %i', async seed => {
       const deployment = createDeployment(seed, { loss: seed % 2 === 0 ? 0.1 : 0, jitterMs: 2 });
@@ -71,7 +84,11 @@ export function testNoFalseAlarm(seeds: number[]) {
       await SCENARIOS[name](deployment, seed);
       await deployment.pass(70_000);
       expect(deployment.events.length).toBeGreaterThan(50);
-      expect(deployment.missed).toEqual([]);
+      const mayWarn = name.startsWith('cuts') && seed % 2 === 0 && spareWarnings > 0;
+      if (mayWarn && deployment.missed.length > 0) spareWarnings--;
+      const falseAlarmsOf = instance =>
+        instance.missed.filter(alarm => !mayWarn || !wasLate(deployment, instance, alarm));
+      expect(deployment.instances.flatMap(falseAlarmsOf)).toEqual([]);
       expect(unhandledIn(deployment)).toEqual([]);
       expect(
         deployment.instances.filter(each => undeliveredBy(each) + each.duplicates > 0).map(({ host }) => host),
