@@ -148,7 +148,7 @@ export class Reconciliation implements PositionSource {
     const stream = this.streams.table.get(position.id);
     if (isRoutine && (stream?.links.get(peer)?.held ?? 0) >= highest) return undefined;
 
-    const baseline = stream === undefined ? position.emittedBy(joinedAt) : this.emittedBy(stream, joinedAt);
+    const baseline = stream === undefined ? position.emittedBy(joinedAt) : this.baselineFor(stream, joinedAt);
     const isExact = baseline === highest || (stream !== undefined && cache.arrivalOf(stream, baseline + 1) < Infinity);
     const settled = stream?.isOwn ? highest : Math.min(highest, this.detector.settledOf(position));
     const ageMs = Math.max(0, Math.floor(now - highestAt));
@@ -167,6 +167,15 @@ export class Reconciliation implements PositionSource {
       window.accountedUpTo = Math.min(window.accountedUpTo, sequence - 1);
     this.detector.watch(position);
     this.tickSoon(now);
+  }
+
+  /** A peer confirms what its baseline skips. So a closing node leaves its last unconfirmed messages above it. */
+  private baselineFor(stream: OriginStream, joinedAt: number): number {
+    const { ownMessages } = this.dissemination;
+    const beforeJoin = this.emittedBy(stream, joinedAt);
+    if (!stream.isOwn || this.closingSince === Infinity || ownMessages.unconfirmed === 0) return beforeJoin;
+    const beforeClose = this.emittedBy(stream, this.closingSince - RECENT_MS);
+    return Math.min(beforeJoin, Math.max(beforeClose, ownMessages.settled));
   }
 
   /** Refines the position's answer by bisecting the cache. A hole there can only make the result lower. */
