@@ -23,7 +23,11 @@ export function setHookOrder(moduleRef: ModuleRef, order: 'stop-first' | 'stop-l
   const modules = [...containerOf(moduleRef).getModules().values()];
   const own = modules.find(module => module.getProviderByKey(ModuleRef).instance === moduleRef);
   expectOfNest(typeof own?.distance === 'number', 'Module.distance');
-  own.distance = order === 'stop-first' ? -1 : Infinity;
+  const rank = order === 'stop-first' ? -1 : Infinity;
+  own.distance = rank;
+  // Nest 12.8 sorts by this first, and assigns it to the global modules just before it sorts.
+  if ('hooksPriority' in own)
+    Object.defineProperty(own, 'hooksPriority', { configurable: true, get: () => rank, set() {} });
 }
 
 export function providerInstances(modules: ModulesContainer): unknown[] {
