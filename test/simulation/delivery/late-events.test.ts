@@ -160,6 +160,42 @@ describe('a listener behind a slow link', () => {
   });
 });
 
+describe('an emitter that closes with a backlog', () => {
+  it('warns a listener that gets its farewell too slowly', async () => {
+    const { deployment, emitter, slow, violationsAfter } = await startSlowListener(15_000);
+    deployment.cut(emitter, slow);
+    emitEvents(deployment, emitter, 150, 1_000);
+    emitter.close();
+    expect(await violationsAfter(11_000)).toEqual([]);
+    expect(slow.missed).not.toEqual([]);
+  });
+
+  it.each([1_000, 4_000])('warns its listeners before events of %i bytes fill its own link again', async bytes => {
+    const links = new SlowLinks(1, 30_000);
+    const deployment = createDeployment(1, {}, {}, links);
+    const [emitter, ...listeners] = await startInstances(deployment, 3);
+    await deployment.pass(3_000);
+    links.limit(deployment, emitter);
+    emitEvents(deployment, emitter, 480_000 / bytes, bytes);
+    emitter.close();
+    await deployment.pass(15_000);
+    expect(listeners.map(({ missed }) => missed[0]?.reason)).toEqual(['delayed', 'delayed']);
+  });
+
+  it('causes no missed if its farewell arrives in time', async () => {
+    const { deployment, emitter, slow } = await startSlowListener(30_000);
+    deployment.network.block(emitter.endpoint, slow.endpoint);
+    deployment.running.forEach(other => deployment.network.block(slow.endpoint, other.endpoint));
+    emitEvents(deployment, emitter, 3, 500);
+    emitter.close();
+    await deployment.pass(3_000);
+    deployment.network.heal();
+    await deployment.pass(30_000);
+    expect(unhandledIn(deployment)).toEqual([]);
+    expect(slow.missed).toEqual([]);
+  });
+});
+
 describe.each([
   ['direct', {}],
   ['gossiped', { isGossipOnly: true }],

@@ -165,6 +165,7 @@ export class DirectSender {
     this.hasSaidFarewell = true;
     this.sendPending();
     const lanes = [...this.log.lanes.values()].filter(({ last }) => last > 0);
+    for (const lane of lanes) this.reminders.warnBeforeFarewell(lane, this.active, now);
     if (lanes.length > 0) this.farewell.say(lanes, now);
     return lanes.length > 0 && this.hasHeardLink;
   }
@@ -273,12 +274,9 @@ export class DirectSender {
     { name, offset }: Lane,
     positions: readonly Position[],
     now: number,
-    { to, late, overdue }: FenceOptions = {},
+    { to, ...warning }: FenceOptions = {},
   ): void {
-    const body = encodePositions(
-      { type: 'fence', origin: this.self, lane: name, positions, offset, late, overdue },
-      now,
-    );
+    const body = encodePositions({ type: 'fence', origin: this.self, lane: name, positions, offset, ...warning }, now);
     this.notices.send(to, Kind.eventPositions, 0, body, name);
   }
 

@@ -5,7 +5,7 @@ import { WARNING_INTERVAL_MS } from '../messages/late-budget.js';
 import { type Fence, FOREWARNING, isShort, shortenPositions } from '../messages/positions-messages.js';
 import type { ListenerSender } from './listener-sender.js';
 
-export interface FenceOptions extends Pick<Fence, 'late' | 'overdue'> {
+export interface FenceOptions extends Pick<Fence, 'late' | 'overdue' | 'nextOverdue'> {
   /** By default, it is for all members. */
   readonly to?: NodeId;
 }
@@ -48,6 +48,16 @@ export class Reminders {
       if (now - (this.sentAt.get(lane) ?? -Infinity) < WARNING_INTERVAL_MS || this.willNoticeGap(listener)) continue;
       if (listener.needsReminder(now) && this.newsFor(listener).length > 0) this.remind(lane, listeners, now);
     }
+  }
+
+  /**
+   * A farewell can take long to cross a slow link, and this node will be gone when its events become late. So listeners
+   * get the next warning ahead of it.
+   */
+  warnBeforeFarewell(lane: Lane, listeners: ReadonlySet<ListenerSender>, now: number): void {
+    const waiting = [...listeners].filter(listener => listener.lane === lane && listener.needsLastWarning);
+    const nextOverdue = distinct(waiting.flatMap(listener => listener.lastOwed));
+    if (nextOverdue.length > 0) this.gossip(lane, [], now, { late: lane.last, nextOverdue });
   }
 
   /** Gossip crosses a full link many times. To be rare, it carries the next warning too, which listeners apply later. */

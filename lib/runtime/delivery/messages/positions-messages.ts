@@ -42,6 +42,8 @@ export interface Fence extends LanePositions {
    * 0.9.0 does not know this field, and treats `positions` as overdue now.
    */
   readonly overdue?: readonly Position[] | undefined;
+  /** Replaces `positions` in a warning that releases up to 0.9.0 must ignore, because no event is overdue yet. */
+  readonly nextOverdue?: readonly Position[] | undefined;
 }
 
 /** Gossiped by a closing emitter, before it repeats its last events. The positions are those of the earlier events. */
@@ -113,6 +115,7 @@ export function settledIdOf(member: NodeId, epoch: number): string {
 export function encodePositions(message: PositionsMessage, now: number): Uint8Array {
   const positions = fitPositions(message.positions);
   const overdue = message.type === 'fence' ? message.overdue : undefined;
+  const nextOverdue = message.type === 'fence' ? message.nextOverdue : undefined;
   const fields = {
     origin: message.origin,
     lane: message.lane,
@@ -121,6 +124,7 @@ export function encodePositions(message: PositionsMessage, now: number): Uint8Ar
     offset: message.type === 'fence' ? message.offset : undefined,
     late: message.type === 'fence' ? message.late : undefined,
     overdue: overdue && writePositions(fitPositions(overdue), now, positions),
+    nextOverdue: nextOverdue && writePositions(fitPositions(nextOverdue), now),
     settled: 'settled' in message ? message.settled : undefined,
     keepers: message.type === 'referral' ? message.keepers : undefined,
     owed: message.type === 'referral' && message.owed.length > 0 ? message.owed : undefined,
@@ -141,7 +145,6 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
     greeting,
     offset,
     late,
-    overdue,
     settled,
     keepers,
     owed = [],
@@ -158,8 +161,11 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
   if (typeof asked === 'number') return { type: 'joinQuery', origin, lane, positions, sentAt: asked };
   if (typeof joined === 'number') return { type: 'joinAnswer', origin, lane, positions, joinedAt: joined };
   if (from !== origin) return { type: 'summary', origin, lane, positions };
-  if (offset !== undefined)
-    return { type: 'fence', origin, lane, positions, offset, late, overdue: readPositions(overdue, now, positions) };
+  if (offset !== undefined) {
+    const overdue = readPositions(fields.overdue, now, positions);
+    const nextOverdue = readPositions(fields.nextOverdue, now);
+    return { type: 'fence', origin, lane, positions, offset, late, overdue, nextOverdue };
+  }
   if (isStrings(settled) && isStrings(keepers) && isStrings(owed))
     return { type: 'referral', origin, lane, positions, settled, owed, keepers };
   if (isStrings(settled)) return { type: 'farewell', origin, lane, positions, settled };

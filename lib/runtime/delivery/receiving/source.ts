@@ -154,10 +154,10 @@ export class Source {
     this.update();
   }
 
-  receiveFence({ positions, offset, late, overdue = positions }: Fence): void {
+  receiveFence({ positions, offset, late, overdue = positions, nextOverdue }: Fence): void {
     const { inbox } = this;
     const followsGossip = inbox.firstGossiped !== undefined && this.host.parts.isOrdered(inbox.lane);
-    const expected = this.readPositions(positions, followsGossip);
+    const expected = this.readPositions(nextOverdue ?? positions, followsGossip);
     if (late === undefined || late === FOREWARNING) {
       this.beginWait(expected);
       inbox.setFence(offset, expected);

@@ -122,7 +122,9 @@ describe('a farewell', () => {
     listener.confirm(confirmed);
     lab.sender.sayFarewell(lab.time);
     const keepers = members.filter(each => each.take('farewellEnd').length > 0);
-    expect(members.at(-1).take('eventPositions')).toMatchObject([{ type }]);
+    // Release 0.9.0 would raise `missed` at once for any of the warning's `positions`.
+    const warnings = confirmed === 0 ? [{ type: 'fence', late: 1, positions: [], nextOverdue: [{ sequence: 1 }] }] : [];
+    expect(members.at(-1).take('eventPositions')).toMatchObject([...warnings, { type }]);
     expect(keepers).toEqual(type === 'referral' ? members.slice(0, 2) : []);
   });
 
