@@ -1,4 +1,5 @@
 // A Nest application on the built package, configured by GWYH_* variables and controlled over HTTP.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
@@ -65,7 +66,12 @@ const commands = {
   services: () => node.members().map(({ service }) => service),
   /** Gets the other member avoided, since only this one can serve the request, and has an event given up. */
   provoke: async () => {
-    for (let i = 0; i < 100; i++) await lastValueFrom(client.send('serve "me"', node.id)).catch(() => undefined);
+    // After a slow first reply, the other member gets no request for a while.
+    const deadline = Date.now() + 20_000;
+    while (node.statistics().avoided.length === 0 && Date.now() < deadline) {
+      await lastValueFrom(client.send('serve "me"', node.id)).catch(() => undefined);
+      await sleep(1);
+    }
     const absent = client.forService('absent', { confirm: true, timeoutMs: 100 });
     await lastValueFrom(absent.emit('tick', 0)).catch(() => undefined);
   },
