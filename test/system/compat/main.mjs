@@ -122,8 +122,7 @@ const SCENARIOS = [
   { name: 'clients for one service', releases: since('0.1.0'), run: serviceClients },
   { name: 'cache invalidations', releases: since('0.2.0'), run: cache },
   { name: 'cache flushes in a rolling upgrade', releases: since('0.7.0'), run: cacheFlushes, blocks: true },
-  { name: 'commitLagMs in both directions', releases: ['0.8.0'], run: lateCommits },
-  { name: 'commitLagMs in both directions', releases: ['0.9.0'], run: lateCommits },
+  ...since('0.8.0').map(release => ({ name: 'commitLagMs in both directions', releases: [release], run: lateCommits })),
   { name: 'socket.io recovery', releases: since('0.3.0'), run: recovery },
   // Each release has every option and variable of the earlier ones.
   { name: 'options and variables', releases: ALL.slice(-1), run: settings },
