@@ -63,6 +63,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent'>>): 
     findReplicaByKey: doNothing,
     advertisedBy: () => [],
     explainFailedJoin: doNothing,
+    explainPendingJoin: doNothing,
   };
 }
 

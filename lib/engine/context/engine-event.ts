@@ -156,7 +156,7 @@ export interface LostMessage {
 /**
  * Why events were missed.
  *
- * - `lost`: they did not arrive, and have left the repair caches.
+ * - `lost`: they did not arrive, and have left the repair caches, or this instance joined over 5 s late.
  * - `delayed`: they are about 10 s overdue although a node that has them is reachable. They may still arrive.
  * - `overload`: this instance dropped them because a queue or table was full.
  * - `too_large`: they exceed this instance's `maxMessageBytes`.

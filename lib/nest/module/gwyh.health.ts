@@ -2,11 +2,12 @@ import { formatEndpoint, type NodeId } from '../../engine/index.js';
 import type { GwyhNode, WithStrings } from '../../runtime/index.js';
 import { toBoolean } from '../../runtime/config/scalars.js';
 import { isUnset } from '../../runtime/config/spelling.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 
 /** The result of a {@link GwyhHealthIndicator} check. */
 export interface GwyhHealth {
-  /** `up` while listening. With `requireReady`, the node must be ready too. */
+  /** `up` while listening. `requireJoin` and `requireReady` add conditions. */
   readonly status: 'up' | 'down';
   /** Why the status is `down`. */
   readonly reason?: string;
@@ -37,6 +38,12 @@ export interface GwyhHealthOptions {
    * has no peers, and would never find any where discovery depends on readiness.
    */
   requireReady?: boolean;
+  /**
+   * Whether the node is reported as down until it has joined its cluster once, or has found its own address in `peers`.
+   * A single replica passes, and so do the last survivor and a node without `peers`. Default: false, because the first
+   * instance would never pass where discovery lists only healthy instances.
+   */
+  requireJoin?: boolean;
 }
 
 /**
@@ -53,9 +60,9 @@ export class GwyhHealthIndicator {
   ) {}
 
   /** Never throws. The status is `down` before the socket is bound and during shutdown. */
-  check({ requireReady = false }: WithStrings<GwyhHealthOptions> = {}): GwyhHealth {
+  check({ requireReady = false, requireJoin = false }: WithStrings<GwyhHealthOptions> = {}): GwyhHealth {
     const { node } = this;
-    const reason = this.reasonDown(toBoolean(requireReady) ?? !isUnset(requireReady));
+    const reason = this.reasonDown(isOn(requireReady), isOn(requireJoin));
     return {
       status: reason === undefined ? 'up' : 'down',
       ...(reason !== undefined && { reason }),
@@ -74,9 +81,15 @@ export class GwyhHealthIndicator {
     return { [key]: this.check(options) } as Record<Key, GwyhHealth>;
   }
 
-  private reasonDown(requireReady: boolean): string | undefined {
+  private reasonDown(requireReady: boolean, requireJoin: boolean): string | undefined {
     if (!this.server.isListening) return 'not listening: the application is starting or shutting down';
     if (this.node.isClosed) return 'the node was closed';
+    const cause = requireJoin ? internalsOf(this.node).explainPendingJoin() : undefined;
+    if (cause !== undefined) return `not joined yet, and not among its own seeds. ${cause}`;
     return requireReady && !this.node.isReady ? 'not connected to any other node' : undefined;
   }
+}
+
+function isOn(flag: unknown): boolean {
+  return toBoolean(flag) ?? !isUnset(flag);
 }

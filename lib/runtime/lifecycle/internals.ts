@@ -112,4 +112,6 @@ export interface NodeInternals {
   advertisedBy(id: NodeId): PatternInfo[];
   /** See `RunningNode.explainFailedJoin()`. */
   explainFailedJoin(): string | undefined;
+  /** See `RunningNode.explainPendingJoin()`. */
+  explainPendingJoin(): string | undefined;
 }

@@ -168,4 +168,8 @@ export class OwnInternals implements NodeInternals {
   explainFailedJoin(): string | undefined {
     return this.#host.started()?.explainFailedJoin();
   }
+
+  explainPendingJoin(): string | undefined {
+    return this.#host.started()?.explainPendingJoin();
+  }
 }

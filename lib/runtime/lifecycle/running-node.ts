@@ -143,6 +143,13 @@ export class RunningNode {
     return this.connectivity.isOutsider() ? this.connectionWarnings.explainIsolation() : undefined;
   }
 
+  /** Why the node has neither joined nor found itself among its seeds. Undefined if it has, or was given none. */
+  explainPendingJoin(): string | undefined {
+    if (!this.connectivity.awaitsJoin()) return undefined;
+    const hasAddress = this.seeds.current.length > 0;
+    return hasAddress ? this.connectionWarnings.explainIsolation() : this.connectionWarnings.explainUnresolvedSeeds();
+  }
+
   metrics(): Record<string, number> {
     const { socket, messaging } = this;
     const engine = this.engine.metrics();

@@ -38,8 +38,14 @@ export class MissedNotifier {
   private pendingChannels = new Set<MissedEvent['channel']>();
   private raisedChannels = new Set<MissedEvent['channel']>();
   private readonly logs: Partial<Record<MissedReason, Coalescer<MissedInfo>>> = {};
+  /** False if the pending notification is only for a late join, which has its own log line. */
+  private needsLog = false;
 
-  constructor(clock: Clock, logger: Pick<GwyhLogger, 'warn'>, notify: (info: MissedInfo) => void) {
+  constructor(
+    clock: Clock,
+    private readonly logger: Pick<GwyhLogger, 'warn'>,
+    notify: (info: MissedInfo) => void,
+  ) {
     const log = (info: MissedInfo): void => logger.warn(describeMissed(info));
     const logOptions = { intervalMs: LOG_INTERVAL_MS, merge: mergeMissed, emit: log };
     const emit = (info: MissedInfo): void => {
@@ -48,7 +54,8 @@ export class MissedNotifier {
       this.pendingChannels = new Set();
       const log = this.logs[info.reason] ?? new Coalescer(clock, logOptions);
       this.logs[info.reason] = log;
-      log.add(info);
+      if (this.needsLog) log.add(info);
+      this.needsLog = false;
       notify(info);
     };
     this.notifications = new Coalescer(clock, {
@@ -61,7 +68,18 @@ export class MissedNotifier {
 
   add(info: MissedInfo, channel: MissedEvent['channel']): void {
     this.pendingChannels.add(channel);
+    this.needsLog = true;
     this.notifications.add(info);
+  }
+
+  /** Reports the events from before a late first join, to the application and to these channels. */
+  addLateJoin(apartMs: number, channels: readonly string[]): void {
+    this.logger.warn(
+      `Missed events: this instance ran beside others for ${Math.round(apartMs / 1_000)} s before it joined them. ` +
+        'Check "peers" (GWYH_PEERS), DNS and the firewall.',
+    );
+    for (const channel of channels) this.pendingChannels.add(channel);
+    this.notifications.add({ reason: 'lost' });
   }
 
   /** Whether the notification that is being raised may concern the channel. */

@@ -62,6 +62,7 @@ export function channelOf(zones: readonly string[] | undefined): string | undefi
 export class Channels {
   /** One handle that asks for order gets it for all handles of the channel. */
   private readonly ordered = new Set<string>();
+  private readonly withOnMissed = new Set<string>();
 
   constructor(
     private readonly isOrderedByDefault: boolean,
@@ -82,6 +83,11 @@ export class Channels {
     else ahead.receiveOriginal(event);
   }
 
+  /** The channels that learn of a late join through `onMissed`. One that tracks gaps follows the join itself. */
+  listUnawareOfJoin(): string[] {
+    return [...this.withOnMissed].filter(channelId => this.preambles.channelOf(channelId)?.gaps === undefined);
+  }
+
   /** Throws a GwyhOptionsError for an invalid name or option. */
   open(name: string, options: GwyhChannelOptions): GwyhChannel {
     const { sendAhead = false, ordered = this.isOrderedByDefault && !sendAhead, onMissed } = options;
@@ -99,7 +105,10 @@ export class Channels {
     const channelId = channelIdOf(name);
     const zones = [channelId];
     if (ordered) this.ordered.add(channelId);
-    if (onMissed) this.listeners.missed.add(info => (this.missed.affects(channelId) ? onMissed(info) : undefined));
+    if (onMissed) {
+      this.withOnMissed.add(channelId);
+      this.listeners.missed.add(info => (this.missed.affects(channelId) ? onMissed(info) : undefined));
+    }
     if (sendAhead) this.preambles.open(channelId, onMissed);
     const pattern = name === PROBE_CHANNEL ? undefined : `channel:${name}`;
     return {

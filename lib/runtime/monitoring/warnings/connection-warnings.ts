@@ -78,6 +78,10 @@ export class ConnectionWarnings {
     return `No response from the seeds (${this.seedNames}). ${this.finding ?? checks}`;
   }
 
+  explainUnresolvedSeeds(): string {
+    return `No address was found for the seeds (${this.seedNames}). Check "peers" (GWYH_PEERS) and DNS.`;
+  }
+
   stop(): void {
     this.cancelNext();
   }
