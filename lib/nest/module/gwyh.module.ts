@@ -24,6 +24,7 @@ import { GwyhServer } from '../server/gwyh.server.js';
 import { GwyhShutdownModule, LastShutdownHook } from './gwyh-shutdown.module.js';
 import { setHookOrder } from '../internals/container.js';
 import { onFailedShutdown } from '../internals/failed-shutdown.js';
+import { KillDeadline } from './kill-deadline.js';
 import { MissedHooks } from './missed-hooks.js';
 import { ModuleBootstrap } from './module-bootstrap.js';
 import {
@@ -40,6 +41,7 @@ const LISTENING_CHECK_MS = 50;
 
 // A subclass may have taken any name, and `#private` members fail behind a Proxy.
 const SHUTDOWN_TIMER = Symbol('shutdownTimer');
+const KILL_DEADLINE = Symbol('killDeadline');
 const AFTER_GRACE_PERIOD = Symbol('afterGracePeriod');
 const PREPARE_FOR_KILL = Symbol('prepareForKill');
 
@@ -82,6 +84,7 @@ export class GwyhModule
 {
   private readonly bootstrap: ModuleBootstrap;
   private [SHUTDOWN_TIMER]: NodeJS.Timeout | undefined;
+  private readonly [KILL_DEADLINE]: KillDeadline;
 
   /** Called by Nest. Import `GwyhModule.forRoot()` instead. */
   constructor(
@@ -97,6 +100,7 @@ export class GwyhModule
     super();
     this.bootstrap = new ModuleBootstrap(moduleRef, server, settings, node);
     this.bootstrap.deferHandlers(lastHook, instance => instance === lastHook || instance instanceof GwyhModule);
+    this[KILL_DEADLINE] = new KillDeadline(settings.gracePeriodMs, () => internalsOf(node).announceEnd());
     setHookOrder(moduleRef, 'stop-first');
     lastHook.add(() => this.leave());
   }
@@ -145,6 +149,7 @@ export class GwyhModule
 
   /** The first shutdown hook, so that no request or event of a queue group reaches a provider that has been destroyed. */
   async onModuleDestroy(): Promise<void> {
+    this[KILL_DEADLINE].start();
     // A test may replace the server with a mock.
     await (this.server as Partial<GwyhServer>).drain?.();
   }
@@ -158,8 +163,10 @@ export class GwyhModule
     onFailedShutdown(this.moduleRef, () => this[AFTER_GRACE_PERIOD](() => this.leave()));
     const httpServer = this.adapterHost.httpAdapter?.getHttpServer() as { readonly listening: boolean } | undefined;
     if (!httpServer?.listening) return;
+    this[KILL_DEADLINE].waiveWhile(() => httpServer.listening);
     this[SHUTDOWN_TIMER] ??= setInterval(() => {
       if (httpServer.listening) return;
+      this[KILL_DEADLINE].start();
       this.server.beginGracePeriod();
       this[AFTER_GRACE_PERIOD](() => this[PREPARE_FOR_KILL]());
     }, LISTENING_CHECK_MS);
@@ -182,7 +189,7 @@ export class GwyhModule
   /** An overdue application may be killed at any moment, or may go on sending for minutes. */
   private async [PREPARE_FOR_KILL](): Promise<void> {
     await this.server.close();
-    await internalsOf(this.node).announceEnd();
+    await internalsOf(this.node).endGracePeriod();
   }
 
   private async leave(): Promise<void> {
@@ -193,6 +200,7 @@ export class GwyhModule
     const client: Partial<GwyhClientProxy> = this.client;
     await client.settled?.(this.settings.gracePeriodMs);
     await client.close?.();
+    this[KILL_DEADLINE].stop();
     internalsOf(this.node).closedMessage = SHUT_DOWN;
     await this.node.close();
     // Closing the node fails the emits that are still queued.

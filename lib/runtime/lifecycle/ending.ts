@@ -12,7 +12,7 @@ const REVIEW_MS = 250;
 export class Ending {
   /** Set while the node waits for its events anyway, and gives them up at the end of that wait. */
   isPaused = false;
-  private since = Infinity;
+  private givesUpSince = Infinity;
   private warnedAt = -Infinity;
   private warnedWaiting = 0;
   private readonly timer = new Timer(now => this.review(now));
@@ -23,12 +23,14 @@ export class Ending {
   ) {}
 
   begin(): void {
-    const { scheduler } = this.parts;
-    this.since = Math.min(this.since, scheduler.now());
     this.events.heir.beginClose();
     this.events.groupSender.closing.hold.expectsKill = true;
-    this.events.beginHandOver();
-    scheduler.after(this.timer, REVIEW_MS);
+    this.events.beginEarlyHandOver();
+    this.parts.scheduler.after(this.timer, REVIEW_MS);
+  }
+
+  beginGivingUp(): void {
+    this.givesUpSince = Math.min(this.givesUpSince, this.parts.scheduler.now());
   }
 
   private review(now: number): void {
@@ -37,7 +39,7 @@ export class Ending {
     scheduler.after(this.timer, REVIEW_MS);
     if (this.isPaused) return;
     const cutoff = now - settings.closeTimeoutMs;
-    if (this.since <= cutoff) {
+    if (this.givesUpSince <= cutoff) {
       groupSender.closing.giveUpStranded(cutoff, now);
       if (handlers.groups.takesDeadLetters()) services.giveUpWaiting(each => !each.confirm && each.emittedAt <= cutoff);
     }

@@ -32,7 +32,7 @@ export interface NodeInternals {
   readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing'> | undefined;
   /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
   readonly wasListConfirmed: boolean;
-  /** Whether `announceEnd()` was called. */
+  /** Whether the node has announced its end. */
   readonly isEnding: boolean;
 
   /** The message of the errors after `close()`. `GwyhModule` sets it. */
@@ -75,7 +75,9 @@ export interface NodeInternals {
   /** See `Messaging.settleEvents()`. */
   settleEvents(): Promise<void>;
   /** See `Messaging.announceEnd()`. */
-  announceEnd(): Promise<void>;
+  announceEnd(): void;
+  /** See `Messaging.endGracePeriod()`. */
+  endGracePeriod(): Promise<void>;
 
   /** Like `onBroadcast()`, but allocates no payload view. The bytes are valid until the listener returns. */
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;

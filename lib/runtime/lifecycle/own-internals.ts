@@ -100,8 +100,12 @@ export class OwnInternals implements NodeInternals {
     await this.#host.running()?.messaging.settleEvents();
   }
 
-  async announceEnd(): Promise<void> {
-    await this.#host.running()?.messaging.announceEnd();
+  announceEnd(): void {
+    this.#host.running()?.messaging.announceEnd();
+  }
+
+  async endGracePeriod(): Promise<void> {
+    await this.#host.running()?.messaging.endGracePeriod();
   }
 
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {

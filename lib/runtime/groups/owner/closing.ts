@@ -40,6 +40,8 @@ export class Closing implements HandOverHost {
   readonly handOvers: HandOvers;
   readonly hold: DeadLetterHold;
   readonly awaitedAdopters: AwaitedAdopters;
+  /** While set, the events that this node runs itself stay as they are, so that a failure is still reported. */
+  awaitsOwnHandlers = true;
   /** The attempts whose members were asked to keep them. */
   private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
   /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
@@ -156,6 +158,7 @@ export class Closing implements HandOverHost {
     const { call: event, member } = attempt;
     if (this.released.has(attempt) || event.tracker?.confirm) return;
     const isOwn = member.id === this.parts.messenger.self.id;
+    if (isOwn && this.awaitsOwnHandlers) return;
     const mayMove = event.route.query.member === undefined;
     // If this node is killed while it waits, the member adopts the event without a hand-over.
     if (!isOwn) this.introductions.sendTo(member.id);

@@ -11,7 +11,7 @@ import type { OwnedEvents } from './owned-events.js';
 export class DeadLetterHold {
   /** Set while the node makes its last hand-overs. */
   isOverdue = false;
-  /** Set once the shutdown has outlasted its grace period. */
+  /** Set once the node has announced its end. */
   expectsKill = false;
   closingSince = Infinity;
   /** As of the last review, since the search walks the members. */

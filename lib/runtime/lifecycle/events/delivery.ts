@@ -160,10 +160,16 @@ export class Delivery {
 
   /** Takes no more events for groups and services, and has members confirm this node's own. */
   beginHandOver(): void {
-    this.failedEmitters.joinTimes.stopWaiting();
     this.serviceReceiver.close();
-    this.outcomes.beginHandOver();
     this.groupReceiver.close();
+    this.groupSender.closing.awaitsOwnHandlers = false;
+    this.beginEarlyHandOver();
+  }
+
+  /** The same while this node's handlers still take events, and keep those that they have. */
+  beginEarlyHandOver(): void {
+    this.failedEmitters.joinTimes.stopWaiting();
+    this.outcomes.beginHandOver();
     this.groups.beginClose();
     this.groupSender.beginHandOver();
   }
