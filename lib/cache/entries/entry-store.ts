@@ -51,7 +51,7 @@ export class EntryStore {
     return performance.now() < Math.min(entry.staleUntil, entry.recheckAt + entry.staleMs) && this.isTrusted(entry);
   }
 
-  /** For the own entry of a transaction or handler, which no invalidation drops. A recheck would read the same snapshot again. */
+  /** For the own entry of a transaction, which no invalidation drops. A recheck would read the same snapshot again. */
   isStillValid(id: string, entry: Entry): boolean {
     const isFresh = performance.now() < entry.freshUntil && this.isTrusted(entry);
     return isFresh && !this.recent.hasTagSince(entry.since.sequence, [keyTag(id), ...entry.tags]);
@@ -99,7 +99,7 @@ export class EntryStore {
     const { settings } = read;
     const { kind, value, tags, ownTagCount, since, trustedUntil, recheckAt, isPrivate, isExclusive, copy } = outcome;
     if (kind === 'single-use') return this.discard('single-use', read);
-    if (isExclusive) return this.discard('writer', read);
+    if (isPrivate) return this.discard('writer', read);
     if (!this.isTrusted(outcome)) return this.discard(this.client.isBypassing ? 'bypass' : 'expired', read);
     const ttlMs = lifetimeOf(value, settings);
     if (ttlMs === 0) return this.discard('ttl', read);

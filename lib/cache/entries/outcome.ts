@@ -21,7 +21,7 @@ export interface LoadOutcome {
   readonly expiresAt?: number;
   /** Whether the caller of the loader is changing this key or one of its tags. The cache then does not store the value. */
   readonly isPrivate: boolean;
-  /** Whether a private value belongs to this one read. Otherwise the reads of its handler share it. */
+  /** Whether a private value belongs to this one read. Otherwise its handler's concurrent reads share it. */
   readonly isExclusive: boolean;
   readonly copy: ValueFunction | undefined;
 }

@@ -4,12 +4,10 @@ import { isAbortError } from './abort-error.js';
 import { keyTag } from '../entries/dependencies.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import type { Entry } from '../entries/entry-table.js';
-import { FIRST_RECHECK_MS } from '../entries/rechecks.js';
 import { Load, loadAlone, type LoadParts } from './load.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { Reader } from './reader.js';
-import type { LoadOwner } from '../writing/pending-entries.js';
 import { needsOwnValue, type Scope } from '../writing/scope.js';
 import type { Transaction } from '../writing/transaction.js';
 
@@ -22,6 +20,7 @@ interface Running {
 /**
  * The loads of a transaction, and a handler's loads of what it has invalidated. Only readers of the same owner share one:
  * it may see rows that are not committed, and a load from outside may be waiting for the owner's connection.
+ * A handler keeps no value after its load, because it may commit or roll back unseen.
  */
 export class OwnLoads {
   private readonly byAttempt = new WeakMap<object, Map<string, Running>>();
@@ -31,9 +30,9 @@ export class OwnLoads {
     private readonly entries: EntryStore,
   ) {}
 
-  /** The value that the scope's owner has loaded, unless it has been invalidated since. */
+  /** The value that the scope's transaction has loaded, unless it has been invalidated since. */
   find({ id, tags }: Read, scope: Scope): Entry | undefined {
-    const entry = this.entries.unlessHidden(ownerOf(scope)?.pendingFor(this.entries)?.get(id));
+    const entry = this.entries.unlessHidden(scope.transaction?.pendingFor(this.entries)?.get(id));
     return entry === undefined || needsOwnValue(scope, id, tags.concat(entry.tags)) ? undefined : entry;
   }
 
@@ -43,16 +42,6 @@ export class OwnLoads {
     if (needsOwnValue(scope, read.id, tags)) return loadAlone(this.parts, read, scope, 'writer');
     const running = this.findRunning(reader);
     return running === undefined ? this.start(reader) : this.join(running, reader);
-  }
-
-  /** Keeps a private value for the handler's next reads. The time is short, since it may commit or roll back unseen. */
-  keepForHandler({ read, scope }: Load, outcome: LoadOutcome): void {
-    if (outcome.value === undefined) return this.parts.client.uncached.recordUnstored('writer', read);
-    const entry = this.entries.createEntry(read, outcome);
-    if (entry === undefined) return;
-    this.parts.client.uncached.recordUnstored('writer', read);
-    const freshUntil = Math.min(entry.freshUntil, performance.now() + FIRST_RECHECK_MS);
-    scope.handlerChanges?.pendingFor(this.entries)?.addIfFits(read.id, { ...entry, freshUntil, staleMs: 0 });
   }
 
   private findRunning({ read, scope }: Reader): Running | undefined {
@@ -90,15 +79,17 @@ export class OwnLoads {
     if (loads !== undefined && loads.size < maxLoads(this.entries.settings)) loads.set(read.id, running);
     return load.start({
       onValue: outcome =>
-        transaction === undefined ? this.keepForHandler(load, outcome) : this.storeAtCommit(transaction, read, outcome),
+        transaction === undefined
+          ? this.parts.client.uncached.recordUnstored('writer', read)
+          : this.storeAtCommit(transaction, read, outcome),
       onEnd: () => {
         if (loads?.get(read.id) === running) loads.delete(read.id);
       },
     });
   }
 
-  private loadsOf(scope: Scope): Map<string, Running> | undefined {
-    const attempt = ownerOf(scope)?.attempt;
+  private loadsOf({ transaction, handlerChanges }: Scope): Map<string, Running> | undefined {
+    const attempt = (transaction ?? handlerChanges)?.attempt;
     if (attempt === undefined) return undefined;
     if (!this.byAttempt.has(attempt)) this.byAttempt.set(attempt, new Map());
     return this.byAttempt.get(attempt);
@@ -118,8 +109,4 @@ export class OwnLoads {
     const entry = this.entries.createEntry(read, outcome);
     if (entry !== undefined) pending.add(read.id, entry);
   }
-}
-
-function ownerOf({ transaction, handlerChanges }: Scope): LoadOwner | undefined {
-  return transaction ?? handlerChanges;
 }

@@ -183,7 +183,7 @@ export class SharedLoads {
     if (outcome.value === undefined) return this.parts.client.uncached.recordUnstored('undefined', read);
     if (invalidatedTag === 'computed') return this.entries.discard('overtaken', read);
     if (invalidatedTag === 'inherited') return this.entries.discard('inner-overtaken', read);
-    if (outcome.isPrivate) return this.ownLoads.keepForHandler(row.load, outcome);
+    if (outcome.isPrivate) return this.entries.discard('writer', read);
     const entry = this.entries.createEntry(read, outcome);
     if (entry === undefined) return;
     this.rows.delete(read.id);

@@ -71,7 +71,7 @@ export class Verifier {
   }
 
   private compare(load: Load, entry: Entry, outcome: LoadOutcome): Comparison {
-    if (outcome.kind !== 'value' || outcome.isPrivate || entry.isPrivate) return 'uncompared';
+    if (outcome.kind !== 'value' || outcome.isPrivate) return 'uncompared';
     try {
       const value = asStored(outcome, entry);
       const difference = findDifference(entry.value, value);

@@ -2,9 +2,7 @@ import type { HandlerEnding } from '../../runtime/base/handler-enclosure.js';
 import type { InvalidateSettings } from '../base/cache-options.js';
 import { asFollowed, type Invalidation } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
-import type { EntryStore } from '../entries/entry-store.js';
 import { FIRST_RECHECK_MS } from '../entries/rechecks.js';
-import { type LoadOwner, PendingEntries } from './pending-entries.js';
 import { Repeats, sendRepeats } from './repeats.js';
 
 /** Further invalidations of one handler are left to the rechecks. */
@@ -14,8 +12,7 @@ const MAX_REPEATS = 10_000;
  * What one call of a handler has invalidated on a node, outside followed transactions. The call may be in a transaction
  * that the cache does not see. Its commit is I/O, so a call that ends without any further wait had none open.
  */
-export class HandlerChanges implements LoadOwner {
-  private readonly pending = new Map<EntryStore, PendingEntries>();
+export class HandlerChanges {
   private readonly repeats = new Repeats();
   /** What the call has waited for since its first invalidation, or since the last repeat. */
   private wait: 'nothing' | 'own-sends' | 'other-io' = 'nothing';
@@ -41,15 +38,9 @@ export class HandlerChanges implements LoadOwner {
     return performance.now() >= this.changedAt + this.commitLagMs;
   }
 
+  /** Stands for the time in which the call's readers may share a load. Undefined after the end. */
   get attempt(): object | undefined {
     return this.hasEnded ? undefined : this;
-  }
-
-  /** These values never reach the cache, which cannot tell whether the call has committed. */
-  pendingFor(store: EntryStore): PendingEntries | undefined {
-    if (this.hasEnded) return undefined;
-    if (!this.pending.has(store)) this.pending.set(store, new PendingEntries(store));
-    return this.pending.get(store);
   }
 
   covers(id: string, tags: readonly string[]): boolean {
@@ -85,7 +76,6 @@ export class HandlerChanges implements LoadOwner {
     clearTimeout(this.slowTimer);
     const repeating = this.repeatAfterWait({ isFollowed: ending === 'completed' });
     this.repeats.clear();
-    this.pending.clear();
     this.hasEnded = true;
     this.outer = undefined;
     return repeating;

@@ -1,15 +1,7 @@
 import type { EntryStore } from '../entries/entry-store.js';
 import { type Entry, withinTagBudget } from '../entries/entry-table.js';
 
-/** A transaction or handler, whose loads may see rows that are not committed. */
-export interface LoadOwner {
-  /** Stands for the time in which its readers may share a load. Undefined after the end. */
-  readonly attempt: object | undefined;
-  /** Where it keeps the values that it has loaded for `store`. Undefined if it keeps none. */
-  pendingFor(store: EntryStore): PendingEntries | undefined;
-}
-
-/** The values that a transaction or handler has loaded for one cache. It holds no more of them than that cache could. */
+/** The values that a transaction has loaded for one cache. It holds no more of them than that cache could. */
 export class PendingEntries {
   private readonly byId = new Map<string, Entry>();
   private bytes = 0;
@@ -23,17 +15,12 @@ export class PendingEntries {
   }
 
   add(id: string, entry: Entry): void {
-    if (!this.addIfFits(id, entry)) this.store.discard('transaction', { id });
-  }
-
-  addIfFits(id: string, entry: Entry): boolean {
     const { maxEntries, maxBytes = Infinity } = this.store.settings;
     const bytes = this.bytes + entry.bytes - (this.byId.get(id)?.bytes ?? 0);
-    if (this.byId.size >= maxEntries || bytes > maxBytes) return false;
+    if (this.byId.size >= maxEntries || bytes > maxBytes) return this.store.discard('transaction', { id });
     this.byId.set(id, withinTagBudget(entry, this.tagCount, maxEntries));
     this.tagCount += entry.tags.length;
     this.bytes = bytes;
-    return true;
   }
 
   addAll(other: PendingEntries): void {

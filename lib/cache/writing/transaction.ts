@@ -2,7 +2,7 @@ import type { InvalidateSettings } from '../base/cache-options.js';
 import { ALL, type Invalidation } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
 import type { EntryStore } from '../entries/entry-store.js';
-import { type LoadOwner, PendingEntries } from './pending-entries.js';
+import { PendingEntries } from './pending-entries.js';
 import { HiddenReads } from './hidden-reads.js';
 import { type Repeat, Repeats } from './repeats.js';
 
@@ -19,7 +19,7 @@ export interface TransactionTraits {
 }
 
 /** What the caches of a node remember of a database transaction until it ends. */
-export class Transaction implements LoadOwner {
+export class Transaction {
   /** A snapshot is as old as the outermost transaction. */
   readonly start: Moment;
   /** The same on `performance.now()`. */

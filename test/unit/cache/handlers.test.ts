@@ -260,8 +260,6 @@ it.each([
     await cache.invalidate('row');
     vi.advanceTimersByTime(ms);
     await cache.wrap('row', loader);
-    // The handler's own value expires.
-    vi.advanceTimersByTime(1_000);
     return cache.wrap('row', loader);
   };
   const { call, cache } = await start('request', { handle: () => of(...sent).pipe(concatWith(defer(poll))) });
@@ -289,24 +287,19 @@ describe('a handler that has invalidated an entry', () => {
     'through an inner entry': (cache, loader) => cache.wrap('page', () => cache.wrap('row', () => 0).then(loader)),
   };
 
-  it.each(Object.keys(forms))('%s shares one load for a second, or until it invalidates again', async form => {
+  it.each(Object.keys(forms))('%s shares only a running load', async form => {
     let loads = 0;
     const { call } = await start('route', {
       async handle({ cache }) {
         const change = () => Promise.all([cache.invalidate('row'), cache.invalidateTag('rows')]);
         const read = () => forms[form](cache, () => turn(++loads));
         await change();
-        const values = [await read()];
-        vi.advanceTimersByTime(999);
-        values.push(await read());
-        vi.advanceTimersByTime(1);
-        values.push(await read());
-        await change();
+        const values = [await read(), await read()];
         values.push(Math.min(...(await Promise.all(Array.from({ length: 20 }, read)))));
         return [...values, await outside(() => forms[form](cache, () => 'committed'))];
       },
     });
-    expect(JSON.parse(await call())).toEqual([1, 1, 2, 3, 'committed']);
+    expect(JSON.parse(await call())).toEqual([1, 2, 3, 'committed']);
     // Only the end of the first load shows a tag that is computed or inherited.
     expect(loads).toBe(form === 'by its key' ? 3 : 4);
   });
