@@ -1,0 +1,95 @@
+import { TRAVEL_MS } from './run.js';
+
+const GUIDE = 'guides/cache.md';
+const TRANSACTIONS = 'reference/cache-transactions.md';
+
+const isUnfollowed = ({ transaction }) => transaction?.isFollowed === false;
+const hasUnseenSnapshot = each => isUnfollowed(each) && each.transaction.isolation === 'REPEATABLE READ';
+
+/** The writes of the read's row that had begun by the read's end. */
+const writesBefore = (read, run) =>
+  run.writes.filter(({ row, startedAt }) => row === read.row && startedAt <= read.endedAt);
+
+/** When the last invalidation of a write has left. */
+function announcedAt(write) {
+  if (isUnfollowed(write)) return write.call.repliedAt;
+  return Math.max(write.invalidatedAt, write.transaction?.endedAt ?? 0);
+}
+
+/** All the ways in which a program may differ from the same one without a cache, each with the manual's sentence. */
+export const ALLOWED_DIFFERENCES = [
+  {
+    page: TRANSACTIONS,
+    sentence: 'Between a commit and the invalidation that follows it, other callers can still read the old row.',
+    read(read, run) {
+      const replacedAt = run.database.committedAt.get(read.value);
+      const missed = writesBefore(read, run).filter(({ value }) => {
+        const at = run.database.committedAt.get(value);
+        return value !== read.value && at >= replacedAt && at <= read.startedAt;
+      });
+      const isOnItsWay = write => write.call !== read.call && read.startedAt <= announcedAt(write) + TRAVEL_MS;
+      return (
+        missed.some(isOnItsWay) &&
+        missed.every(each => isOnItsWay(each) || run.database.committedAt.get(each.value) === replacedAt)
+      );
+    },
+  },
+  {
+    page: GUIDE,
+    sentence: 'Without either, the cache can keep old rows until their TTL.',
+    read: (read, run) => run.apps.setup === 'neither option' && writesBefore(read, run).some(isUnfollowed),
+  },
+  {
+    page: TRANSACTIONS,
+    sentence: 'The cache cannot see when a background job ends.',
+    read: (read, run) =>
+      run.program.caller === 'job' &&
+      writesBefore(read, run).some(write => isUnfollowed(write) && read.startedAt < write.call.repliedAt + 1_000),
+  },
+  {
+    page: TRANSACTIONS,
+    sentence: 'A long, unfollowed transaction at REPEATABLE READ can store a row that others have changed since.',
+    read: (read, run) =>
+      run.reads.some(
+        each =>
+          hasUnseenSnapshot(each) &&
+          each.row === read.row &&
+          each.possible.has(read.value) &&
+          each.startedAt <= read.endedAt &&
+          each.call !== read.call,
+      ),
+  },
+  {
+    page: TRANSACTIONS,
+    sentence: 'A lock or isolation level that the followed call does not name.',
+    read: (read, run) =>
+      read.transaction?.isolation === 'REPEATABLE READ' &&
+      !read.transaction.isNamed &&
+      run.database.committedAt.get(read.value) >= read.transaction.startedAt,
+  },
+  {
+    page: TRANSACTIONS,
+    sentence:
+      'Reads of one key that run at the same time share a load, even if their loaders use different connections.',
+    read: (read, run) =>
+      run.reads.some(
+        each =>
+          each.call === read.call &&
+          each.startedAt === read.startedAt &&
+          each.transaction !== read.transaction &&
+          each.row === read.row &&
+          each.possible.has(read.value),
+      ),
+  },
+  {
+    page: TRANSACTIONS,
+    sentence: 'An unfollowed transaction can wait for a shared load that needs its connection.',
+    hang: run => run.transactions.some(({ isFollowed }) => !isFollowed),
+  },
+  {
+    page: 'guides/cache-verify.md',
+    sentence: "If an entry's first check differs, the loader runs again to recognize values such as random ids.",
+    // Each write can make a row and the page differ, on both instances.
+    queries: (extra, run) => run.program.options.verify > 0 && extra <= 6 * run.writes.length,
+  },
+];

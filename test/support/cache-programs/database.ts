@@ -1,0 +1,111 @@
+import { ROWS } from './programs.js';
+
+/** Rows with isolation, but without locks: the last commit wins. A row's value is the number of its write. */
+export class Database {
+  readonly rows = Object.fromEntries(ROWS.map(row => [row, 0]));
+  /** When each value was committed. */
+  readonly committedAt = new Map([[0, -Infinity]]);
+  readonly onCommit = new Set<() => void>();
+  queries = 0;
+
+  constructor(readonly clock) {}
+
+  commit(changes) {
+    Object.assign(this.rows, changes);
+    for (const value of Object.values(changes)) this.committedAt.set(value, this.clock.now());
+    for (const listener of this.onCommit) listener();
+  }
+}
+
+export class Pool {
+  private readonly waiting = [];
+
+  constructor(private free: number) {}
+
+  async use(work) {
+    this.free--;
+    if (this.free < 0) await new Promise(resolve => this.waiting.push(resolve));
+    try {
+      return await work();
+    } finally {
+      this.free++;
+      this.waiting.shift()?.();
+    }
+  }
+
+  /** Ends a deadlock. */
+  removeLimit() {
+    this.free = Infinity;
+    for (const resolve of this.waiting.splice(0)) resolve();
+  }
+}
+
+/** Has the shape of TypeORM's `EntityManager`. Outside a transaction, each query takes a connection from the pool. */
+export class Manager {
+  readonly queryRunner = { isTransactionActive: false };
+  private changes = {};
+  private snapshot;
+
+  /** @param dataSource has the `database` and the `pool`. */
+  constructor(readonly dataSource) {}
+
+  getRepository() {}
+
+  /** What a query would return now. */
+  peek(row) {
+    return this.changes[row] ?? (this.snapshot ?? this.dataSource.database.rows)[row];
+  }
+
+  select(row, ms) {
+    this.dataSource.database.queries++;
+    return this.execute(() => this.peek(row), ms);
+  }
+
+  update(row, value) {
+    return this.execute(() => this.apply({ [row]: value }));
+  }
+
+  /** The method that the option `transactions` patches. */
+  transaction(isolation, work) {
+    return this.transactByHand(isolation, work);
+  }
+
+  /** Commits unless the work throws. Within a transaction, it makes a savepoint. */
+  transactByHand(isolation, work) {
+    return this.withConnection(async () => {
+      const inner = new Manager(this.dataSource);
+      inner.queryRunner.isTransactionActive = true;
+      inner.changes = { ...this.changes };
+      const takesSnapshot = isolation === 'REPEATABLE READ' && !this.queryRunner.isTransactionActive;
+      await inner.execute(
+        () => (inner.snapshot = takesSnapshot ? { ...this.dataSource.database.rows } : this.snapshot),
+      );
+      try {
+        await work(inner);
+        await inner.execute(() => this.apply(inner.changes));
+      } catch (error) {
+        await inner.execute(() => (inner.changes = {}));
+        throw error;
+      }
+    });
+  }
+
+  private apply(changes) {
+    if (this.queryRunner.isTransactionActive) Object.assign(this.changes, changes);
+    else this.dataSource.database.commit(changes);
+  }
+
+  private execute(statement, ms = 1) {
+    const { clock } = this.dataSource.database;
+    return this.withConnection(async () => {
+      await clock.sleep(1);
+      const result = statement();
+      await clock.sleep(ms);
+      return result;
+    });
+  }
+
+  private withConnection(work) {
+    return this.queryRunner.isTransactionActive ? work() : this.dataSource.pool.use(work);
+  }
+}
