@@ -1,7 +1,7 @@
 /** Entry point `nestjs-gwyh/cache`, which does not load Nest. */
 export { GwyhCached, GwyhInvalidates } from './nest/cache.decorators.js';
 export type { AsyncMethodDecorator, GwyhCachedOptions, GwyhInvalidatesOptions } from './nest/cache.decorators.js';
-export type { GwyhCacheNamespace } from './loading/cache-namespace.js';
+export type { GwyhCacheNamespace } from './api/cache-namespace.js';
 export type {
   GwyhCacheOptions,
   GwyhKeyvStoreOptions,
@@ -10,7 +10,7 @@ export type {
   WrapOptions,
   WrapOptionsFor,
 } from './base/cache-options.js';
-export { GwyhCache } from './loading/gwyh-cache.js';
+export { GwyhCache } from './api/gwyh-cache.js';
 export { GwyhCacheModule } from './nest/gwyh-cache.module.js';
 export type {
   DynamicCacheModule,

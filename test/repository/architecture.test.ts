@@ -95,9 +95,19 @@ const NEST_LAYERS = [
   'module',
 ].map(folder => posix.join('nest', folder));
 
-const CACHE_LAYERS = ['base', 'bus', 'keyv', 'entries', 'writing', 'distribution', 'loading', 'nest', '.'].map(folder =>
-  posix.join('cache', folder),
-);
+const CACHE_LAYERS = [
+  'base',
+  'bus',
+  'keyv',
+  'entries',
+  'writing',
+  'distribution',
+  'loading',
+  'verify',
+  'api',
+  'nest',
+  '.',
+].map(folder => posix.join('cache', folder));
 
 const LAYERS = [...ENGINE_LAYERS, ...RUNTIME_LAYERS, ...NEST_LAYERS, ...CACHE_LAYERS];
 

@@ -7,7 +7,7 @@ import {
   WRAP_OPTIONS,
   type WrapOptions,
 } from '../base/cache-options.js';
-import { runWrite } from '../loading/cache-namespace.js';
+import { runWrite } from '../api/cache-namespace.js';
 import { warnOfKeyvStore, warnOfPlaceholders } from './decorator-warnings.js';
 import { type Call, decorateMethod, type Method } from './method-decoration.js';
 

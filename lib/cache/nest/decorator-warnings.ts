@@ -1,5 +1,5 @@
 import { quoteKey } from '../base/invalidation.js';
-import { storageOf } from '../loading/cache-namespace.js';
+import { storageOf } from '../api/cache-namespace.js';
 import { type Call, hasDecorator } from './method-decoration.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 

@@ -1,5 +1,5 @@
 import { GwyhError } from '../../runtime/index.js';
-import { GwyhCache } from '../loading/gwyh-cache.js';
+import { GwyhCache } from '../api/gwyh-cache.js';
 import { isWithoutCache } from './without-cache.js';
 import { isObservable } from '../base/is-observable.js';
 

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BusClient } from '../../../lib/cache/bus/bus-client.js';
 import { InvalidationBus } from '../../../lib/cache/bus/invalidation-bus.js';
-import { LoadingCache } from '../../../lib/cache/loading/loading-cache.js';
+import { LoadingCache } from '../../../lib/cache/api/loading-cache.js';
 import { OpenFills } from '../../../lib/cache/keyv/open-fills.js';
 import { RecentChanges } from '../../../lib/cache/keyv/recent-changes.js';
 import { RecentInvalidations } from '../../../lib/cache/entries/recent-invalidations.js';

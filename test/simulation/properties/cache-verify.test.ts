@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { CheckLog } from '../../../lib/cache/loading/check-log.js';
-import { Verifier } from '../../../lib/cache/loading/verifier.js';
+import { CheckLog } from '../../../lib/cache/verify/check-log.js';
+import { Verifier } from '../../../lib/cache/verify/verifier.js';
 import { Writer } from '../../../lib/cache/writing/writer.js';
 import { seedsUpTo } from '../../support/seeds.js';
 import { runOptionsWorkload } from '../cache/options-workload.js';

@@ -4,9 +4,9 @@ import { hearFromAll } from '../bus/key-listing.js';
 import { keyTag } from '../entries/dependencies.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import { type Entry, slotOfId } from '../entries/entry-table.js';
-import type { LoadParts } from './load.js';
+import type { LoadParts } from '../loading/load.js';
 import { type CheckedKey, type CheckLog, type Evidence, maskedPrefixOf } from './check-log.js';
-import type { Difference } from './difference.js';
+import type { Difference } from '../base/difference.js';
 import { Streaks } from './streaks.js';
 
 /** After how many ms without an invalidation a mismatch extends its prefix's streak, and is a finding by itself. */

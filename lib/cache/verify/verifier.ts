@@ -4,9 +4,9 @@ import type { Entry } from '../entries/entry-table.js';
 import { type LoadOutcome, withTimeout } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { Scope } from '../writing/scope.js';
-import { Load, type LoadParts } from './load.js';
+import { Load, type LoadParts } from '../loading/load.js';
 import { CheckLog } from './check-log.js';
-import { type Difference, findDifference } from './difference.js';
+import { type Difference, findDifference } from '../base/difference.js';
 import { type Excuse, Excuses } from './excuses.js';
 import { type Mismatch, Mismatches } from './mismatches.js';
 

@@ -10,17 +10,17 @@ import { Distribution } from '../distribution/distribution.js';
 import { keyTag, splitTags } from '../entries/dependencies.js';
 import { EntryStore } from '../entries/entry-store.js';
 import { type Entry, idOfSlot } from '../entries/entry-table.js';
-import { loadAlone, type LoadParts } from './load.js';
+import { loadAlone, type LoadParts } from '../loading/load.js';
 import { type LoadOutcome, valueOf } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
-import { Reader } from './reader.js';
+import { Reader } from '../loading/reader.js';
 import { RecentInvalidations } from '../entries/recent-invalidations.js';
 import { beginHandler, currentScope, isChanging, NO_SCOPE, type Scope } from '../writing/scope.js';
-import { SharedLoads } from './shared-loads.js';
+import { SharedLoads } from '../loading/shared-loads.js';
 import type { Transaction } from '../writing/transaction.js';
-import { Verifier } from './verifier.js';
+import { Verifier } from '../verify/verifier.js';
 import { Writer } from '../writing/writer.js';
-import { OwnLoads } from './own-loads.js';
+import { OwnLoads } from '../loading/own-loads.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 
 /** What a `GwyhCache` shares with its namespaces. Decides whether a read hits, shares a load, or loads alone. */

@@ -3,8 +3,8 @@ import { parseId } from '../base/cache-name.js';
 import { CHECK_RESULTS, type CheckResult } from '../base/check-counts.js';
 import { prefixOf } from '../base/key-prefix.js';
 import type { NamedKey } from '../bus/key-warnings.js';
-import type { LoadParts } from './load.js';
-import { describeDifference, type Difference } from './difference.js';
+import type { LoadParts } from '../loading/load.js';
+import { describeDifference, type Difference } from '../base/difference.js';
 
 const CAUSES =
   'Likely causes: a write does not invalidate this exact key or one of its tags ("*" is no wildcard), or does so before ' +

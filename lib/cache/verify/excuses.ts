@@ -3,8 +3,8 @@ import { keyTag } from '../entries/dependencies.js';
 import type { Entry } from '../entries/entry-table.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import { runningHandler } from '../writing/scope.js';
-import type { Load, LoadParts } from './load.js';
-import { findDifference } from './difference.js';
+import type { Load, LoadParts } from '../loading/load.js';
+import { findDifference } from '../base/difference.js';
 
 /** Each holds up to two values outside the cache's own bounds. */
 const MAX_HISTORIES = 100;
