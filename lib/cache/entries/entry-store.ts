@@ -9,7 +9,7 @@ import type { DropReason, UnstoredReason } from '../bus/uncached-log.js';
 import type { Counters } from '../base/cache-stats.js';
 import { keyTag } from './dependencies.js';
 import { dropReasonOf, type Entry, EntryTable, idOfSlot, slotOfId } from './entry-table.js';
-import { LostClassWarning } from './lost-classes.js';
+import { CopyWarnings } from './copy-warnings.js';
 import type { LoadOutcome } from './outcome.js';
 import type { Read } from './read.js';
 import type { RecentInvalidations } from './recent-invalidations.js';
@@ -17,7 +17,7 @@ import type { RecentInvalidations } from './recent-invalidations.js';
 /** Decides which values a `GwyhCache` stores, and for how long it serves them. */
 export class EntryStore {
   readonly table: EntryTable;
-  private readonly lostClasses: LostClassWarning;
+  private readonly copyWarnings: CopyWarnings;
 
   constructor(
     readonly settings: CacheSettings,
@@ -28,7 +28,7 @@ export class EntryStore {
   ) {
     const { maxEntries, maxBytes } = settings;
     this.table = new EntryTable({ maxEntries, maxBytes, node, now: () => performance.now() });
-    this.lostClasses = new LostClassWarning(settings.logger);
+    this.copyWarnings = new CopyWarnings(settings.logger);
   }
 
   /** A hidden entry is stored and kept like any other, but not served. See `Freshness.hides()`. */
@@ -112,7 +112,7 @@ export class EntryStore {
     const releaseAt = releaseTime(now, staleUntil);
     // An ORM may still hold the loader's object, and let its request change it.
     const stored = copy === undefined ? value : copy(value);
-    if (copy !== undefined) this.lostClasses.check(read.key, value, stored);
+    if (copy !== undefined) this.copyWarnings.check(read.key, value, stored);
     return {
       kind,
       value: stored,

@@ -3,6 +3,7 @@ import { parseId } from '../base/cache-name.js';
 import { CHECK_RESULTS, type CheckResult } from '../base/check-counts.js';
 import { prefixOf } from '../base/key-prefix.js';
 import type { NamedKey } from '../bus/key-warnings.js';
+import type { Entry } from '../entries/entry-table.js';
 import type { LoadParts } from '../loading/load.js';
 import { describeDifference, type Difference } from '../base/difference.js';
 
@@ -10,6 +11,10 @@ const CAUSES =
   'Likely causes: a write does not invalidate this exact key or one of its tags ("*" is no wildcard), or does so before ' +
   'its commit or over a second after it; the key lacks an argument or the tenant; a caller has modified the cached object; ' +
   'the writer has never joined this cluster. If only its TTL keeps it fresh, set "verify: 0" for it.';
+
+const CACHED_NULL =
+  'The cached value is null, so the row was probably created after the load. Invalidate this key where the row is ' +
+  'created, with "keysOf" if only the result has its id.';
 
 const ORDER_REMEDY = 'Sort them by a unique column, and let no caller sort the cached array.';
 
@@ -52,11 +57,12 @@ export class CheckLog {
     client.bus.totals.cache.checks.add(maskedPrefixOf(key), result, checks);
   }
 
-  reportFinding(key: DifferingKey, evidence: Evidence): void {
+  reportFinding(key: DifferingKey & { readonly entry: Entry }, evidence: Evidence): void {
     const { counters, client } = this.parts;
     counters.findings!++;
     const finding = `differs from what its loader returns, ${EVIDENCE[evidence]}, so the entry is dropped.`;
-    client.keyWarnings.warn('wrong', key, `${finding} ${explain(key.difference, CAUSES)}`);
+    const causes = key.entry.value === null ? `${CACHED_NULL} ${CAUSES}` : CAUSES;
+    client.keyWarnings.warn('wrong', key, `${finding} ${explain(key.difference, causes)}`);
   }
 
   reportUnstable(key: DifferingKey): void {

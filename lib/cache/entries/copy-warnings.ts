@@ -1,0 +1,112 @@
+import type { GwyhLogger } from '../../runtime/index.js';
+import { LogThrottle } from '../../runtime/base/log-throttle.js';
+import { describeDifference, findDifference } from '../base/difference.js';
+import { quoteKey } from '../base/invalidation.js';
+import { prefixOf } from '../base/key-prefix.js';
+
+/** How much of a value is examined, so that a large one costs little more than a small one. */
+const MAX_OBJECTS = 64;
+const MAX_PROPERTIES = 64;
+const MAX_ELEMENTS = 4;
+
+const MAX_WARNINGS = 10;
+
+/** A comparison reads the whole value, so only the first loads of a prefix get one. */
+const COMPARISONS_PER_PREFIX = 3;
+const MAX_PREFIXES = 1_000;
+
+const REMEDY =
+  "Let the loader return plain data, or use a copy that suits your ORM: lodash's cloneDeep for TypeORM and Prisma, and " +
+  "$clone() for Mongoose. Turn MikroORM's entities into plain data with toObject().";
+
+/** Warns once for each class whose instances `copy` turns into plain objects, and each prefix whose values it changes. */
+export class CopyWarnings {
+  private readonly throttle = new LogThrottle(performance, Infinity, MAX_WARNINGS);
+  private readonly comparisons = new Map<string, number>();
+
+  constructor(private readonly logger: Pick<GwyhLogger, 'warn'>) {}
+
+  check(key: string, original: unknown, copy: unknown): void {
+    if (Object.is(original, copy)) return;
+    const lostClass = findLostClass(original, copy);
+    if (lostClass === undefined) this.compare(key, original, copy);
+    else this.warnOfLostClass(key, lostClass);
+  }
+
+  private warnOfLostClass(key: string, name: string): void {
+    if (!this.throttle.admit(`class ${name}`)) return;
+    this.logger.warn(
+      `The option "copy" has turned an instance of ${JSON.stringify(name)} into a plain object, in the value of the ` +
+        `cache key ${quoteKey(key)}. Its methods are gone, and @Exclude() no longer hides its fields. ${REMEDY}`,
+    );
+  }
+
+  private compare(key: string, original: unknown, copy: unknown): void {
+    const prefix = prefixOf(key);
+    const count = this.comparisons.get(prefix) ?? 0;
+    if (count >= COMPARISONS_PER_PREFIX || this.comparisons.size >= MAX_PREFIXES) return;
+    this.comparisons.set(prefix, count + 1);
+    const change = describeChange(original, copy);
+    if (change === undefined || !this.throttle.admit(`prefix ${prefix}`)) return;
+    this.logger.warn(`The option "copy" has changed the value of the cache key ${quoteKey(key)}. ${change} ${REMEDY}`);
+  }
+}
+
+function describeChange(original: unknown, copy: unknown): string | undefined {
+  try {
+    const difference = findDifference(original, copy);
+    return difference && describeDifference(difference);
+  } catch {
+    return isSerializable(original) && !isSerializable(copy) ? 'A getter or toJSON() of the copy throws.' : undefined;
+  }
+}
+
+function isSerializable(value: unknown): boolean {
+  try {
+    JSON.stringify(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function findLostClass(value: unknown, copyOfValue: unknown): string | undefined {
+  const pairs = [[value, copyOfValue]];
+  // The loop also visits what it appends.
+  for (const [original, copy] of pairs) {
+    if (!isObject(original) || !isObject(copy) || original === copy) continue;
+    const name = classNameOf(original);
+    if (name !== undefined && classNameOf(copy) === undefined) return name;
+    const copiedParts = firstPartsOf(copy);
+    for (const [place, part] of firstPartsOf(original)) {
+      if (isObject(part) && pairs.length < MAX_OBJECTS) pairs.push([part, copiedParts.get(place)]);
+    }
+  }
+  return undefined;
+}
+
+/** Returns undefined for a plain object. */
+function classNameOf(object: object): string | undefined {
+  const name: unknown = Object.getPrototypeOf(object)?.constructor?.name;
+  return typeof name === 'string' && name !== 'Object' ? name : undefined;
+}
+
+/** Returns properties by name, and elements by position. Runs no getter of a property. */
+function firstPartsOf(object: object): Map<string | number, unknown> {
+  const parts = new Map<string | number, unknown>();
+  if (Array.isArray(object) || object instanceof Map || object instanceof Set) {
+    for (const element of object.values()) {
+      parts.set(parts.size, element);
+      if (parts.size === MAX_ELEMENTS) break;
+    }
+  } else if (!ArrayBuffer.isView(object)) {
+    for (const name of Object.keys(object).slice(0, MAX_PROPERTIES)) {
+      parts.set(name, Object.getOwnPropertyDescriptor(object, name)?.value);
+    }
+  }
+  return parts;
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}
