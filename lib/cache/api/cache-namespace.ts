@@ -10,7 +10,7 @@ import { slotOf } from '../entries/entry-table.js';
 import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
 import { LoadingCache } from './loading-cache.js';
 import { valueOf } from '../entries/outcome.js';
-import { drawCheck, parseRead } from '../entries/read.js';
+import { parseRead } from '../entries/read.js';
 
 const NO_OPTIONS = {};
 
@@ -39,11 +39,10 @@ export class GwyhCacheNamespace {
     // Not async, because that would make each hit more expensive.
     try {
       const { storage } = this;
-      const { loadDefaults } = storage.settings;
-      const isChecked = drawCheck(loadDefaults, options?.verify);
+      const isChecked = storage.drawCheck(options?.verify);
       const hit = typeof key === 'string' && !isChecked ? storage.findPlainHit(slotOf(this.path, key)) : undefined;
       if (hit !== undefined) return Promise.resolve(valueOf(hit, options?.copy as ValueFunction | undefined) as T);
-      return storage.read(parseRead(loadDefaults, this.paths, key, loader, options), isChecked) as Promise<T>;
+      return storage.read(parseRead(storage, this.paths, key, loader, options), isChecked) as Promise<T>;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -67,7 +66,8 @@ export class GwyhCacheNamespace {
 
   /** Like `invalidate()`, for the entries of this namespace that have the tag. */
   async invalidateTag(tag: string, options?: InvalidateOptions): Promise<void> {
-    await this.publish({ kind: 'tag', id: idOf(this.path, checkString('tag', tag)) }, options);
+    this.storage.tagWarning.check(checkString('tag', tag));
+    await this.publish({ kind: 'tag', id: idOf(this.path, tag) }, options);
   }
 
   /** Like `invalidate()`, for all entries, including those of nested namespaces. */

@@ -1,7 +1,8 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { type CacheSettings, maxLoads } from '../base/cache-options.js';
+import { type CacheSettings, maxLoads, parseShare } from '../base/cache-options.js';
 import { ALL, type Invalidation, quoteKey } from '../base/invalidation.js';
 import { nextSequence } from '../base/moment.js';
+import { TagWarning } from '../base/tag-warning.js';
 import { BusClient } from '../bus/bus-client.js';
 import type { FlushReason } from '../bus/flush-log.js';
 import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
@@ -10,6 +11,7 @@ import { Distribution } from '../distribution/distribution.js';
 import { keyTag, splitTags } from '../entries/dependencies.js';
 import { EntryStore } from '../entries/entry-store.js';
 import { type Entry, idOfSlot } from '../entries/entry-table.js';
+import { HangWarning } from '../loading/hang-warning.js';
 import { loadAlone, type LoadParts } from '../loading/load.js';
 import { type LoadOutcome, valueOf } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
@@ -30,6 +32,8 @@ export class LoadingCache implements Subscriber, LoadParts {
   readonly client: BusClient;
   readonly recent: RecentInvalidations;
   readonly writer: Writer;
+  readonly hangWarning: HangWarning;
+  readonly tagWarning: TagWarning;
   private readonly loads: SharedLoads;
   private readonly ownLoads: OwnLoads;
   private readonly entries: EntryStore;
@@ -41,6 +45,8 @@ export class LoadingCache implements Subscriber, LoadParts {
     readonly settings: CacheSettings,
   ) {
     this.client = new BusClient(node, settings, this);
+    this.hangWarning = new HangWarning(node, this.client);
+    this.tagWarning = new TagWarning(settings.logger);
     this.recent = new RecentInvalidations(node.clock, maxLoads(settings), settings.commitLagMs);
     this.entries = new EntryStore(settings, node, this.client, this.recent, this.counters);
     this.ownLoads = new OwnLoads(this, this.entries);
@@ -60,6 +66,14 @@ export class LoadingCache implements Subscriber, LoadParts {
     const entry = this.entries.unlessHidden(this.entries.table.peek(slot));
     if (entry === undefined || scope.transaction?.running?.isStrict || isChanging(scope, id, entry.tags)) return false;
     return scope.transaction === undefined ? this.entries.isUsable(entry) : this.entries.isFresh(entry);
+  }
+
+  /** Draws whether `verify` applies to a read. A hit parses no other option. */
+  drawCheck(ownShare: unknown): boolean {
+    const share = (ownShare ?? '') === '' ? this.settings.loadDefaults.verify : parseShare(ownShare, 'verify');
+    if (share === 0 || Math.random() >= share) return false;
+    // A transaction's check is never compared, and its loader may wait for a connection forever.
+    return share === 1 || currentScope(this.node).transaction === undefined;
   }
 
   /** The quick way for the most frequent read: a fresh hit outside any scope. If there is none, call `read()`. */

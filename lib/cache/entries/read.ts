@@ -1,13 +1,14 @@
 import { GwyhArgumentError, parseOptions } from '../../runtime/index.js';
 import {
+  type CacheSettings,
   checkString,
   type LoadSettings,
-  parseShare,
   parseStrings,
   type ValueFunction,
   WRAP_OPTIONS,
 } from '../base/cache-options.js';
 import { idOf, namespaceTag } from '../base/invalidation.js';
+import type { TagWarning } from '../base/tag-warning.js';
 import { slotOf } from './entry-table.js';
 
 /** A call of `wrap()`. */
@@ -27,15 +28,9 @@ export interface Read {
   readonly copy: LoadSettings['copy'];
 }
 
-/** Draws whether `verify` applies to a read. A hit parses no other option. */
-export function drawCheck(defaults: LoadSettings, own: unknown): boolean {
-  const share = (own ?? '') === '' ? defaults.verify : parseShare(own, 'verify');
-  return share > 0 && Math.random() < share;
-}
-
 /** Checks the arguments of `wrap()`, adds the cache's defaults, and turns names into ids. */
 export function parseRead(
-  defaults: LoadSettings,
+  cache: { readonly settings: CacheSettings; readonly tagWarning: TagWarning },
   paths: readonly string[],
   key: string,
   loader: () => unknown,
@@ -45,7 +40,10 @@ export function parseRead(
   if (typeof loader !== 'function') throw new GwyhArgumentError('loader', loader, 'use a function.');
   const { tags = [], inherit = true, revive, ...own } = parseOptions(options, WRAP_OPTIONS);
   const path = paths.at(-1) ?? '';
-  const idsOf = (names: readonly string[]): string[] => names.map(name => idOf(path, name));
+  const idsOf = (names: readonly string[]): string[] => {
+    for (const name of names) cache.tagWarning.check(name);
+    return names.map(name => idOf(path, name));
+  };
   const isComputed = typeof tags === 'function';
   return {
     id: idOf(path, key),
@@ -56,7 +54,7 @@ export function parseRead(
     computeTags: isComputed ? value => idsOf(parseStrings(tags(value), 'tags()')) : undefined,
     inherit,
     revive,
-    settings: { ...defaults, ...own },
+    settings: { ...cache.settings.loadDefaults, ...own },
     copy: own.copy,
   };
 }

@@ -1,42 +1,74 @@
+import type { GwyhNode } from '../../runtime/index.js';
 import { BackgroundTimer } from '../../runtime/network/background-timer.js';
 import { quoteKey } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
-import type { Load } from './load.js';
+import type { Read } from '../entries/read.js';
+import type { Scope } from '../writing/scope.js';
 
 const HANG_MS = 10_000;
 const CHECK_MS = 1_000;
 
-/** Warns of a shared load that does not end. That needs a timer, since in a deadlock no further read may come. */
+const UNFOLLOWED_READERS =
+  'Readers in database transactions may hold all the connections that the load needs: pass "transactions" to ' +
+  'GwyhCacheModule.forRoot(), and run hand-made ones in cache.transaction().';
+
+const SECOND_CONNECTION =
+  'The load runs in a transaction or a write method. Its loader probably needs a second connection, while such callers ' +
+  "hold all of the pool. Let the loader query through the transaction's connection, or read before the transaction begins.";
+
+interface WatchedLoad {
+  readonly read: Read;
+  readonly scope: Scope;
+  readonly startedAt: number;
+}
+
+/** Warns of a load that does not end. That needs a timer, since in a deadlock no further read may come. */
 export class HangWarning {
   /** Oldest first. */
-  private readonly loads = new Set<Load>();
+  private readonly loads = new Set<WatchedLoad>();
   private readonly timer = new BackgroundTimer(() => this.check());
 
-  constructor(private readonly client: BusClient) {}
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly client: BusClient,
+  ) {}
 
-  watch(load: Load): void {
+  watch(load: WatchedLoad): void {
     // A timeout has its own warning.
     if (load.read.settings.loadTimeoutMs !== Infinity) return;
     this.loads.add(load);
     this.timer.start(CHECK_MS);
   }
 
-  unwatch(load: Load): void {
+  unwatch(load: WatchedLoad): void {
     this.loads.delete(load);
   }
 
+  warnOfTimeout({ message }: Error, scope: Scope): void {
+    if (mayHoldConnection(scope)) this.client.warn('second-connection', `${message} ${SECOND_CONNECTION}`);
+    else this.client.warn('timeout', message);
+  }
+
   private check(): void {
-    if (this.client.isBypassing) this.loads.clear();
+    if (this.node.isClosed) this.loads.clear();
     for (const load of this.loads) {
       if (performance.now() - load.startedAt < HANG_MS) break;
       this.loads.delete(load);
-      this.client.warn(
-        'hang',
-        `The load of the cache key ${quoteKey(load.read.key)} has run for ${HANG_MS / 1_000} s, and its readers still ` +
-          'wait. Set "loadTimeoutMs" to limit that. Readers in database transactions may hold all the connections that ' +
-          'the load needs: pass "transactions" to GwyhCacheModule.forRoot(), and run hand-made ones in cache.transaction().',
-      );
+      this.warnOfHang(load);
     }
     if (this.loads.size > 0) this.timer.start(CHECK_MS);
   }
+
+  private warnOfHang({ read, scope }: WatchedLoad): void {
+    const problem =
+      `The load of the cache key ${quoteKey(read.key)} has run for ${HANG_MS / 1_000} s, and its readers still wait. ` +
+      'Set "loadTimeoutMs" to limit that.';
+    // A full pool also stops all other loads, whose warning must not hide this one.
+    if (mayHoldConnection(scope)) this.client.warn('second-connection', `${problem} ${SECOND_CONNECTION}`);
+    else this.client.warn('hang', `${problem} ${UNFOLLOWED_READERS}`);
+  }
+}
+
+function mayHoldConnection({ transaction, writes, handlerChanges }: Scope): boolean {
+  return transaction?.running !== undefined || writes.some(write => write.isRunning) || handlerChanges !== undefined;
 }

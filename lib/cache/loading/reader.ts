@@ -43,7 +43,7 @@ export class Reader {
   private timeOut(): LoadOutcome {
     const { key, settings, tags, computeTags } = this.read;
     const error = new GwyhLoadTimeoutError(key, settings.loadTimeoutMs);
-    this.parts.client.warn('timeout', error.message);
+    this.parts.hangWarning.warnOfTimeout(error, this.scope);
     this.timeout = {
       kind: 'error',
       value: error,

@@ -8,7 +8,6 @@ import { isAbortError } from './abort-error.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import type { Entry } from '../entries/entry-table.js';
 import type { Fetch } from '../distribution/fetch.js';
-import { HangWarning } from './hang-warning.js';
 import { LoadLimit } from './load-limit.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import { Load, loadAlone, type LoadParts } from './load.js';
@@ -29,7 +28,6 @@ interface Row {
 
 /** The loads that concurrent readers share, and whose values are stored at once. None runs in a transaction. */
 export class SharedLoads {
-  private readonly hangWarning: HangWarning;
   /** The newest load of each key, until it is invalidated. */
   private readonly rows: TaggedTable<Row>;
   private readonly limit: LoadLimit;
@@ -43,7 +41,6 @@ export class SharedLoads {
   ) {
     this.rows = new TaggedTable(maxLoads(entries.settings));
     this.limit = new LoadLimit(maxLoads(entries.settings), entries.settings.maxLoadMs);
-    this.hangWarning = new HangWarning(parts.client);
   }
 
   /** When the key's newest load began. */
@@ -169,7 +166,6 @@ export class SharedLoads {
     const load = new Load(this.parts, read, scope);
     const row: Row = { load, tags, series: isRepeat ? previous.series : Symbol() };
     this.rows.set(id, row);
-    this.hangWarning.watch(load);
     const outcome = load.start({ onValue: value => this.store(row, value), onEnd: () => this.forget(load) }, fetch);
     this.limit.add(load, outcome);
     return outcome;
@@ -193,7 +189,6 @@ export class SharedLoads {
 
   private forget(load: Load): void {
     if (this.rows.peek(load.read.id)?.load === load) this.rows.delete(load.read.id);
-    this.hangWarning.unwatch(load);
   }
 
   /** The race guard: an invalidation removes a load from the table, since it may have read the old value. */

@@ -81,7 +81,7 @@ describe('a first join', () => {
   it('is reported to channels, and flushes a cache once', async () => {
     const cluster = await startCluster(2);
     const late = await startDelayed(cluster, 10_000);
-    const onMissed = vi.fn();
+    const onMissed = vi.fn<() => void>();
     late.node.channel('plain', { onMissed });
     late.node.channel('ahead', { onMissed, sendAhead: true });
     const cache = new GwyhCache(late.node, { ttlMs: Infinity });
@@ -101,10 +101,10 @@ describe('a first join', () => {
   });
 });
 
-describe('check({ requireJoin: true })', () => {
-  const check = ({ app }, requireJoin = true) => app.get(GwyhHealthIndicator).check({ requireJoin });
-  const down = cause => ({ status: 'down', reason: expect.stringContaining(cause) });
+const check = ({ app }, requireJoin = true) => app.get(GwyhHealthIndicator).check({ requireJoin });
+const down = cause => ({ status: 'down', reason: expect.stringContaining(cause) });
 
+describe('check({ requireJoin: true })', () => {
   it('names the cause until the node has joined, and stays up for the last survivor', async () => {
     const cluster = createAppCluster();
     const first = await startApp(cluster, 'shop');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { ALLOWED_DIFFERENCES } from './allowed-differences.js';
 import { startApplications } from './applications.js';

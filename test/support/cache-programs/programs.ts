@@ -1,5 +1,5 @@
 // Draws an application's code as data. The simplest choice comes first, since a failure shrinks towards it.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const ROWS = ['a', 'b'];
 

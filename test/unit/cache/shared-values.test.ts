@@ -62,3 +62,51 @@ it('with "copy", a later change of the loaded object does not reach the readers'
   entity.price = -1;
   expect(await a.wrap('k', () => 'unused')).toEqual({ price: 1 });
 });
+
+const cloneFields = value => Object.assign(Object.create(Object.getPrototypeOf(value)), value);
+
+class Author {
+  id = 'secret';
+  toJSON() {
+    return this.isReference ? this.id : { id: this.id };
+  }
+}
+
+class Money {
+  #cents = 1;
+  toJSON() {
+    return this.#cents;
+  }
+}
+
+it.each([
+  ['hidden state', Object.defineProperty(new Author(), 'isReference', { value: true }), [/"book:0".*at ".part"/]],
+  ['a #private field', new Money(), [/toJSON\(\) of the copy throws/]],
+  ['nothing', new Author(), []],
+])('a "copy" that loses %s is reported accordingly, once', async (_name, part, expected) => {
+  const { a, warnings } = await startPair({ copy: book => book && { part: cloneFields(book.part) } });
+  for (let id = 0; id < 10; id++) await a.wrap(`book:missing-${id}`, () => null);
+  for (let id = 0; id < 10; id++) await a.wrap(`book:${id}`, () => ({ part }));
+  expect(warnings).toEqual(expected.map(pattern => expect.stringMatching(pattern)));
+  expect(warnings.join()).not.toContain('secret');
+});
+
+it('only the first loads of a prefix are compared with their copies', async () => {
+  const { a } = await startPair({ copy: cloneFields });
+  const compared = new Set();
+  for (const key of ['a:1', 'a:2', 'a:3', 'a:4', 'b:1'])
+    await a.wrap(key, () => ({ toJSON: () => void compared.add(key) }));
+  expect([...compared]).toEqual(['a:1', 'a:2', 'a:3', 'b:1']);
+});
+
+it.each([
+  ['an object', 1, (cache, key) => cache.wrap(key, () => ({}), { tags: shop => [`shop:${shop}`] })],
+  ['a long list', 1, (cache, key) => cache.wrap(key, () => Array(99).fill({}), { tags: shop => [`shop:${shop}`] })],
+  ['undefined', 1, (cache, key) => cache.wrap(key, () => 1, { tags: ['shop:undefined'] })],
+  ['undefined, in an invalidation', 1, cache => cache.namespace('n').invalidateTag('shop:undefined')],
+  ['other text', 0, (cache, key) => cache.wrap(key, () => 1, { tags: ['undefined:7', 'object'] })],
+])('a tag that was built from %s draws %i warnings', async (_name, count, use) => {
+  const { a, warnings } = await startPair();
+  for (const key of ['one', 'two']) await use(a, key);
+  expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/tag "shop:.*@GwyhCached.*@GwyhInvalidates/)));
+});

@@ -296,13 +296,3 @@ it('transaction() rejects a promise in place of a function', async () => {
   const { a } = await startPair();
   await expect(a.transaction(Promise.resolve())).rejects.toThrow(/"work".*use a function/);
 });
-
-it('a load that hangs draws a warning that names the option "transactions"', async () => {
-  const { a, warnings } = await startPair();
-  vi.useFakeTimers({ toFake: ['performance'] });
-  await a.wrap('quick', () => 1);
-  await startLoad(a, 'k');
-  vi.advanceTimersByTime(10_000);
-  await vi.waitUntil(() => warnings.length > 0, 10_000);
-  expect(warnings).toEqual([expect.stringMatching(/"k" has run for 10 s.*"transactions"/)]);
-});

@@ -315,3 +315,24 @@ it.each([
 ])('%s is no difference', async (_name, cached, loaded) => {
   expect(await compare(cached, loaded)).toMatchObject({ warnings: [], matchedChecks: 1 });
 });
+
+it.each([
+  [0.999, 'cached'],
+  [1, 'loaded'],
+])('with verify: %d, a followed transaction gets the %s value', async (verify, expected) => {
+  const { a } = await start({ verify });
+  vi.spyOn(Math, 'random').mockReturnValue(0);
+  const read = () => a.wrap('k', () => 'loaded');
+  await a.wrap('k', () => 'cached');
+  expect([await a.transaction(read), await read()]).toEqual([expected, 'loaded']);
+});
+
+it.each([
+  [null, { id: 1 }, true],
+  [{ id: 1 }, null, false],
+])('a finding of %j beside %j says that the cached value is null: %s', async (cached, loaded, isSaid) => {
+  const { a, warnings, pass } = await start();
+  for (const value of [cached, loaded]) await a.wrap('k', () => value);
+  await pass();
+  expect(warnings.map(line => line.includes('The cached value is null'))).toEqual([isSaid]);
+});

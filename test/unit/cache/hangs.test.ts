@@ -1,0 +1,52 @@
+import { NestFactory } from '@nestjs/core';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { GwyhCache, GwyhCacheModule, GwyhInvalidates } from '../../../lib/cache/index.js';
+import { GwyhModule } from '../../../lib/index.js';
+import { startPair } from '../../support/nodes/cache-cluster.js';
+import { moduleOf, startCluster } from '../nest/applications.js';
+
+const hang = (cache, options) => cache.wrap('k', () => new Promise(() => {}), options);
+
+class Orders {
+  @GwyhInvalidates({ keysOf: () => [] })
+  async place(work) {
+    await work();
+  }
+}
+
+const UNFOLLOWED = expect.stringMatching(/"k" has run for 10 s.*"transactions"/);
+const SECOND_CONNECTION = expect.stringMatching(/"k".*needs a second connection/);
+
+/** They share one test, because the warning's timer takes a second of real time. */
+const HANGS = [
+  [[UNFOLLOWED], cache => hang(cache)],
+  [[UNFOLLOWED], cache => cache.wrap('k', () => 1).then(() => hang(cache, { verify: 1 }))],
+  [[SECOND_CONNECTION], cache => cache.transaction(() => hang(cache))],
+  [[SECOND_CONNECTION], (cache, orders) => orders.place(() => hang(cache))],
+  [[UNFOLLOWED, SECOND_CONNECTION], cache => Promise.all([hang(cache), cache.transaction(() => hang(cache))])],
+  [[], cache => cache.transaction(() => cache.wrap('quick', () => 1))],
+];
+
+it('every kind of load that hangs draws a warning with its likely cause', async () => {
+  const warnings = HANGS.map(() => []);
+  const cluster = await startCluster(HANGS.length, i => {
+    const logger = { warn: line => warnings[i].push(line) };
+    const module = moduleOf({
+      imports: [GwyhModule.forRoot(), GwyhCacheModule.forRoot({ logger })],
+      providers: [Orders],
+    });
+    return NestFactory.createApplicationContext(module, { logger: false });
+  });
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => vi.useRealTimers());
+  for (const [i, app] of cluster.apps.entries()) void HANGS[i][1](app.get(GwyhCache), app.get(Orders));
+  await cluster.network.run(10);
+  vi.advanceTimersByTime(10_000);
+  await expect.poll(() => warnings, { timeout: 10_000 }).toEqual(HANGS.map(([expected]) => expected));
+});
+
+it('a timeout in a transaction names the second connection', async () => {
+  const { a, warnings } = await startPair({ loadTimeoutMs: 1 });
+  await expect(a.transaction(() => hang(a))).rejects.toMatchObject({ name: 'GwyhLoadTimeoutError' });
+  expect(warnings).toEqual([SECOND_CONNECTION]);
+});
