@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { findApplication } from '../../config/application.js';
+import { ownApplication } from '../../config/application.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { udpNetwork } from '../../network/udp-network.js';
 import type { InstanceInfo } from './status-types.js';
@@ -8,10 +8,8 @@ import { UNKNOWN_SERVICE } from '../../base/reserved-names.js';
 /** A constant, because a bundle has no package.json of this library. A test keeps the two equal. */
 const LIBRARY_VERSION = '0.11.0';
 
-let application: ReturnType<typeof findApplication> | undefined;
-
 export function describeInstance({ service, network, bind }: NodeSettings): InstanceInfo {
-  application ??= findApplication(process.argv[1], process.cwd());
+  const application = ownApplication();
   return Object.freeze({
     service: service ?? application.name ?? UNKNOWN_SERVICE,
     // A virtual host has no name, and a simulation must send the same bytes on every machine.

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
@@ -9,15 +9,17 @@ const root = mkdtempSync(join(tmpdir(), 'gwyh-application-'));
 afterAll(() => rmSync(root, { recursive: true }));
 for (const [path, text] of Object.entries({
   'package.json': '{ "name": "shop" }',
-  'orders/package.json': '{ "name": "@shop/orders", "version": "1.2.3" }',
+  'orders/package.json': '{ "name": "@shop/orders", "version": "1.2.3", "main": "dist/main" }',
   'orders/dist/package.json': '{ "type": "module" }',
   'orders/dist/main.js': '',
+  'apps/admin/main.js': '',
   'broken/package.json': 'null',
   'node_modules/runner/package.json': '{ "name": "runner" }',
 })) {
   mkdirSync(dirname(join(root, path)), { recursive: true });
   writeFileSync(join(root, path), text);
 }
+symlinkSync(join(root, 'orders'), join(root, 'current'), 'junction');
 
 it.each([
   ['orders/dist/main.js', { name: '@shop/orders', version: '1.2.3' }],
@@ -27,7 +29,24 @@ it.each([
   ['node_modules/runner/bin.js', { name: 'shop' }],
   [undefined, { name: 'shop' }],
 ])('finds the application of the script %s', (script, expected) => {
-  expect(findApplication(script && join(root, script), root)).toEqual(expected);
+  const { name, version } = findApplication(script && join(root, script), root);
+  expect({ name, version }).toEqual(expected);
+});
+
+const PM2 = 'node_modules/pm2/lib/ProcessContainerFork.js';
+
+it.each([
+  ['orders/dist/main.js', '', undefined, 'dist/main.js'],
+  ['orders/dist/main', '', undefined, 'dist/main.js'],
+  ['orders', '', undefined, 'dist/main.js'],
+  ['current/dist/main', 'current', undefined, 'dist/main.js'],
+  ['apps/admin/main.js', '', undefined, 'apps/admin/main.js'],
+  [PM2, 'orders', 'current/dist/main.js', 'dist/main.js'],
+  [PM2, '', 'orders/dist/main.js', 'orders/dist/main.js'],
+  ['orders/dist/main.js', '', 'bin/npm', 'dist/main.js'],
+])('the script %s in the folder "%s", with the pm_exec_path %s, is known as %s', (script, cwd, pm2Script, expected) => {
+  const paths = [script, cwd, pm2Script].map(path => (path === undefined ? path : join(root, path)));
+  expect(findApplication(...paths).script).toBe(expected);
 });
 
 it('a node describes itself without configuration', () => {
