@@ -42,6 +42,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent'>>): 
     connectivity: undefined,
     wasListConfirmed: true,
     isEnding: false,
+    distinguishingScript: undefined,
     emitEvent: (_pattern, payload, options) => mock.broadcast(payload, options),
     emitToService: (_target, _pattern, payload, options) => mock.broadcast(payload, options),
     expectGroups: doNothing,

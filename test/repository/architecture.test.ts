@@ -101,6 +101,7 @@ const CACHE_LAYERS = [
   'keyv',
   'entries',
   'writing',
+  'values',
   'distribution',
   'loading',
   'verify',

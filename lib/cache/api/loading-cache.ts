@@ -60,6 +60,10 @@ export class LoadingCache implements Subscriber, LoadParts {
     if (settings.loadDefaults.distribute && settings.enabled) this.distribute();
   }
 
+  get isDistributing(): boolean {
+    return this.distribution !== undefined;
+  }
+
   has(slot: string, id: string): boolean {
     this.client.flushIfThawed();
     const scope = currentScope(this.node);
@@ -190,7 +194,8 @@ export class LoadingCache implements Subscriber, LoadParts {
 
   private findHit(entry: Entry | undefined, read: Read, scope: Scope): Entry | undefined {
     if (scope.transaction !== undefined) return this.findHitIn(scope.transaction, entry, read);
-    if (entry === undefined || this.entries.isUsable(entry)) return entry;
+    if (entry === undefined) return undefined;
+    if (this.entries.isUsable(entry)) return this.distribution?.isTooOldToShare(entry, read, scope) ? undefined : entry;
     if (!this.entries.isUsableAfterFailure(entry)) this.entries.table.delete(read.slot);
     return undefined;
   }

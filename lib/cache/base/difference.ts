@@ -24,10 +24,15 @@ export function findDifference(a: unknown, b: unknown): Difference | undefined {
   return new Comparison().compare(a, b);
 }
 
-/** A sentence for a warning. Names are masked, because an object may be keyed by tokens. */
-export function describeDifference({ path, kind }: Difference): string {
+/** Names are masked, because an object may be keyed by tokens. */
+export function quotePath(path: Difference['path']): string {
   const steps = path.map(name => (typeof name === 'number' ? `[${name}]` : `.${maskKey(String(name))}`));
-  const quoted = JSON.stringify(cutText(steps.join(''), MAX_PATH_LENGTH));
+  return JSON.stringify(cutText(steps.join(''), MAX_PATH_LENGTH));
+}
+
+/** A sentence for a warning. */
+export function describeDifference({ path, kind }: Difference): string {
+  const quoted = quotePath(path);
   if (kind === 'order') return `The rows${path.length === 0 ? '' : ` of ${quoted}`} differ only in their order.`;
   return path.length === 0 ? 'The value differs as a whole.' : `The first difference is at ${quoted}.`;
 }

@@ -2,23 +2,35 @@ import { LRUCache } from 'lru-cache';
 import { UNKNOWN_SERVICE } from '../../runtime/base/reserved-names.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 import { maxLoads } from '../base/cache-options.js';
-import { CACHE_NAMESPACE, digestOf } from '../base/invalidation.js';
+import { CACHE_NAMESPACE } from '../base/invalidation.js';
 import type { EntryStore } from '../entries/entry-store.js';
+import type { Entry } from '../entries/entry-table.js';
 import type { Read } from '../entries/read.js';
+import { ValueCodec } from '../values/value-codec.js';
 import type { Scope } from '../writing/scope.js';
 import { type CacheParts, Fetch, type FetchParts } from './fetch.js';
 import { Home } from './home.js';
 import { Homes } from './homes.js';
+import { instantOf } from './instant.js';
+import { Replicas } from './replicas.js';
 import { UnsharedLog } from './unshared-log.js';
 import { Validity } from './validity.js';
+
+/** A larger value could take longer to arrive than a reader waits for its home. */
+const MAX_VALUE_BYTES = 262_144;
+/** An answer is longer than the offer of its value by less than this. */
+const ANSWER_BYTES = 128;
 
 /** Shares the loads of one cache with the other replicas. It exists from the cache's first use of `distribute`. */
 export class Distribution implements FetchParts {
   readonly homes: Homes;
+  readonly codec: ValueCodec;
+  readonly maxOfferBytes: number;
   readonly validity: Validity;
   readonly unshared: UnsharedLog;
   readonly localIds: LRUCache<string, true>;
   readonly home: Home;
+  private readonly replicas: Replicas;
   private readonly stopServing: (() => void) | undefined;
 
   /** @param isFirst whether the node has no older cache with this namespace. The order of use differs among replicas. */
@@ -29,14 +41,19 @@ export class Distribution implements FetchParts {
   ) {
     const { node, client, recent, counters } = cache;
     const { settings } = entries;
-    const requestName = settings.namespace === undefined ? 'fetch' : `fetch ${digestOf(settings.namespace)}`;
+    this.replicas = new Replicas(node, settings);
+    const { requestName } = this.replicas;
     counters.fetches = 0;
     this.homes = new Homes(node, requestName);
+    this.maxOfferBytes = Math.min(MAX_VALUE_BYTES, node.maxMessageBytes - ANSWER_BYTES);
+    this.codec = new ValueCodec(settings.classes, this.maxOfferBytes);
     this.validity = new Validity(client, recent, settings.partitionTtlMs);
     this.unshared = new UnsharedLog(client.bus.totals.cache.unshared, client.keyWarnings);
     this.localIds = new LRUCache({ maxSize: maxLoads(settings), sizeCalculation: () => 1 });
     this.home = new Home(node, client, entries);
     this.stopServing = isFirst ? this.serve(requestName) : undefined;
+    const isNamed = internalsOf(node).kind === 'node' && node.instance.service !== UNKNOWN_SERVICE;
+    if (isFirst && isNamed) node.logger.log(this.replicas.describe());
   }
 
   /** Undefined if the read must load for itself. */
@@ -45,10 +62,24 @@ export class Distribution implements FetchParts {
     if (scope.writes.length > 0 || scope.handlerChanges !== undefined) return undefined;
     if (this.stopServing === undefined) return this.unshared.record('second-cache', read);
     const { client } = this.cache;
-    const home = client.isBypassing || client.bus.joinState.isAlone ? undefined : this.homes.find(read.id);
+    if (client.isBypassing || client.bus.joinState.isAlone) return undefined;
+    const home = this.replicas.findHome(read.id);
+    if (this.replicas.areInOtherZones) {
+      this.replicas.warnOfZonesOnce();
+      return this.unshared.record('zone', read);
+    }
     if (home === undefined) return undefined;
     if (this.cache.node.instance.service === UNKNOWN_SERVICE) return this.unshared.record('no-service', read);
     return new Fetch(this, read, home);
+  }
+
+  /**
+   * Whether a loader that runs for all replicas must load an inner entry again. A busy key is loaded right after its
+   * invalidation. A minute later, clocks may have drifted by more than that, so the others would refuse the outer value.
+   */
+  isTooOldToShare({ bases }: Entry, read: Read, scope: Scope): boolean {
+    if (!scope.dependencies?.isForReplicas || !read.settings.distribute || bases === undefined) return false;
+    return this.validity.wouldRefuse(bases, instantOf(this.cache.node));
   }
 
   close(): void {

@@ -5,23 +5,24 @@ import type { MemberId } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
 import type { BusClient } from '../bus/bus-client.js';
 import { keyTag } from '../entries/dependencies.js';
-import { lifetimeOf } from '../entries/entry-store.js';
 import type { Entry } from '../entries/entry-table.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { RecentInvalidations } from '../entries/recent-invalidations.js';
+import type { EncodedValue, ValueCodec } from '../values/value-codec.js';
 import type { Homes } from './homes.js';
-import { type Instant, instantOf, roundUp, startOf } from './instant.js';
-import { type Basis, encodePacket, type ValueHeader } from './messages.js';
+import { type Instant, instantOf, startOf } from './instant.js';
+import { encodePacket, type FetchQuestion, type ValueAnswer, type ValueHeader } from './messages.js';
 import { MAX_WAIT_MS, OwnLease } from './own-lease.js';
 import type { UnsharedLog, UnsharedReason } from './unshared-log.js';
 import type { Validity } from './validity.js';
-import { decodeValue, encodeValue } from './value-codec.js';
+import { applyOwnOptions, basesOf, describeEntry, type LoadFacts } from './value-header.js';
 
-/** A larger value could take longer to arrive than a reader waits for its home. */
-const MAX_VALUE_BYTES = 262_144;
-/** An answer is longer than the offer of its value by less than this. */
-const ANSWER_BYTES = 128;
+/** If both loads hang, a reader stops asking this long after its miss, ms. */
+const MAX_RACE_MS = 60_000;
+
+const OTHER_CODE =
+  'The replica that has loaded it has other "classes" or another "revive" function. That is normal during a deploy.';
 
 export interface CacheParts {
   readonly node: GwyhNode;
@@ -33,22 +34,21 @@ export interface CacheParts {
 export interface FetchParts {
   readonly cache: CacheParts;
   readonly homes: Homes;
+  readonly codec: ValueCodec;
+  readonly maxOfferBytes: number;
   readonly validity: Validity;
   readonly unshared: UnsharedLog;
   /** The keys whose last load gave nothing to share. Waiting for another replica's load would only delay them. */
   readonly localIds: LRUCache<string, true>;
 }
 
-/** What a load knows about its value beyond the entry. */
-export interface LoadFacts {
-  /** As in `Dependencies`. */
-  readonly oldestAt: number;
-  readonly handlerStartedAt: number | undefined;
-}
-
 /** One miss with `distribute`: asks the key's home, and offers it the value if this replica has had to load. */
 export class Fetch {
+  /** Set while the reader's own loader runs beside the slow one of another replica. */
+  isRacing = false;
   private readonly miss: Instant;
+  /** The reader asks for a load that has begun after this time, on the node's clock. */
+  private earliestStart: number;
   /** Set while a loader runs whose value may be shared. The home has granted its lease before this time. */
   private loadStart: Instant | undefined;
   private lease: OwnLease | undefined;
@@ -59,18 +59,35 @@ export class Fetch {
     private readonly home: MemberId,
   ) {
     this.miss = instantOf(parts.cache.node);
+    this.earliestStart = parts.validity.earliestStart([keyTag(read.id), ...read.tags], this.miss);
+  }
+
+  get hasLease(): boolean {
+    return this.lease !== undefined;
   }
 
   /** Resolves with undefined if the caller must run its loader. */
   async run(since: Moment): Promise<LoadOutcome | undefined> {
     const { cache, localIds, unshared } = this.parts;
     const result = localIds.has(this.read.id) ? 'load' : await this.askHome(since);
-    if (typeof result === 'object') {
-      cache.counters.fetches!++;
-      return result;
-    }
+    if (typeof result === 'object') return result;
+    this.isRacing = result === 'slow-load';
     if (result === 'load') this.loadStart = instantOf(cache.node);
-    else unshared.record(result, this.read);
+    else unshared.record(result, this.read, result === 'class' ? OTHER_CODE : undefined);
+    return undefined;
+  }
+
+  /** Goes on asking for the other replica's value until `release()`. Resolves with undefined if none comes. */
+  async race(since: Moment): Promise<LoadOutcome | undefined> {
+    const { cache, homes } = this.parts;
+    while (this.isRacing && cache.node.clock.now() < this.miss.nodeAt + MAX_RACE_MS) {
+      const asked = instantOf(cache.node);
+      const answer = await homes.askInRace(this.home, this.questionAt(asked));
+      if (answer?.message.type === 'pending') continue;
+      if (answer?.message.type !== 'value' || !this.isRacing) return undefined;
+      const result = await this.receive(answer.message, answer.body, asked, since);
+      return typeof result === 'object' ? result : undefined;
+    }
     return undefined;
   }
 
@@ -78,45 +95,45 @@ export class Fetch {
   offer(value: unknown, entry: Entry, facts: LoadFacts): void {
     const { read, loadStart: start } = this;
     if (start === undefined) return;
-    const { cache, validity, localIds } = this.parts;
-    const maxBytes = Math.min(MAX_VALUE_BYTES, cache.node.maxMessageBytes - ANSWER_BYTES);
-    const encoded = encodeValue(value, read.revive, maxBytes);
-    if (typeof encoded === 'string') return this.release(encoded);
-    const header = this.describe(entry, facts, start, encoded.fingerprint);
+    const { codec, maxOfferBytes, validity, localIds } = this.parts;
+    const encoded = codec.encode(read.key, value, read.revive);
+    if ('reason' in encoded) return this.release(encoded.reason, encoded.obstacle);
+    let header = describeEntry(read, entry, facts, start);
+    let payload = this.encodeOffer(header, encoded);
+    if (payload.length > maxOfferBytes) {
+      // One age for all inner entries takes less room.
+      header = describeEntry(read, { ...entry, bases: undefined }, facts, start);
+      payload = this.encodeOffer(header, encoded);
+    }
+    if (payload.length > maxOfferBytes) return this.release('size');
     // The others would refuse it too, because of an old inner entry.
     const isNested = facts.oldestAt < this.miss.nodeAt;
     if (isNested && validity.judge(read.id, header, start, this.miss) === undefined) return this.release('too-old');
-    const payload = encodePacket(
-      { type: 'offer', id: read.id, lease: this.lease?.name.lease ?? 0, header },
-      encoded.body,
-    );
-    if (payload.length > maxBytes) return this.release('size');
     this.loadStart = undefined;
     this.lease?.end(payload);
     localIds.delete(read.id);
   }
 
   /** Call when the load has ended or timed out. Does nothing after an offer. */
-  release(reason: UnsharedReason = 'not-stored'): void {
+  release(reason: UnsharedReason = 'not-stored', obstacle?: string): void {
+    this.isRacing = false;
     if (this.loadStart === undefined) return;
     this.loadStart = undefined;
     this.lease?.end();
     this.parts.localIds.set(this.read.id, true);
-    this.parts.unshared.record(reason, this.read);
+    this.parts.unshared.record(reason, this.read, obstacle);
   }
 
   private async askHome(since: Moment): Promise<LoadOutcome | 'load' | UnsharedReason> {
     const { read, home, miss } = this;
-    const { cache, homes, validity } = this.parts;
+    const { cache, homes } = this.parts;
     const { node, client } = cache;
     // Nothing says which keys the missing invalidations name.
     if (client.freshness.isBehind) return 'too-old';
     // The other half of a timeout is left for the reader's own loader.
     const deadline = miss.nodeAt + Math.min(MAX_WAIT_MS, read.settings.loadTimeoutMs / 2);
-    let earliestStart = validity.earliestStart([keyTag(read.id), ...read.tags], miss);
     for (let asked = miss; asked.nodeAt < deadline; asked = instantOf(node)) {
-      const question = { type: 'fetch', id: read.id, maxAgeMs: asked.nodeAt - earliestStart } as const;
-      const answer = await homes.ask(home, question, deadline);
+      const answer = await homes.ask(home, this.questionAt(asked), deadline);
       if (answer === undefined) return node.clock.now() < deadline ? 'home' : 'slow-load';
       const { message, body } = answer;
       if (message.type === 'pending') continue;
@@ -125,51 +142,50 @@ export class Fetch {
         return 'load';
       }
       if (message.type !== 'value') return 'not-stored';
-
-      await client.whenInputHandled();
-      client.flushIfThawed();
-      if (client.freshness.isBehind) return 'too-old';
-      const value = decodeValue({ body, fingerprint: message.header.fingerprint }, read.revive);
-      if (value === undefined) return 'class';
-      const header = this.applyOwnOptions(value, message.header);
-      const outcome = header && this.accept(value, header, startOf(message.age, asked), since);
-      if (outcome !== undefined) return outcome;
+      const result = await this.receive(message, body, asked, since);
+      if (result !== 'refused') return result;
       // Only the value has shown all its tags. The second question asks for a load that begins after the miss.
-      if (earliestStart === miss.nodeAt) return 'too-old';
-      earliestStart = miss.nodeAt;
+      if (this.earliestStart === miss.nodeAt) return 'too-old';
+      this.earliestStart = miss.nodeAt;
     }
     return 'slow-load';
   }
 
-  /** The replica that has loaded may run other code, as in a deploy. Undefined if its value does not suit this read. */
-  private applyOwnOptions(value: unknown, header: ValueHeader): ValueHeader | undefined {
-    const { tags, computeTags, inherit, settings } = this.read;
-    if (inherit && header.omitsInherited) return undefined;
-    try {
-      const own = {
-        ...header.own,
-        tags: [...new Set([...tags, ...(computeTags?.(value) ?? []), ...header.own.tags])],
-        sourceLagMs: Math.max(settings.sourceLagMs, header.own.sourceLagMs),
-      };
-      const freshUntilMs = Math.min(header.freshUntilMs, header.loadedMs + lifetimeOf(value, settings));
-      return { ...header, own, freshUntilMs };
-    } catch {
-      // If `tags` or `ttlOf` also throws for the reader's own value, the reader gets that error.
-      return undefined;
-    }
+  private questionAt(asked: Instant): FetchQuestion {
+    return { type: 'fetch', id: this.read.id, maxAgeMs: asked.nodeAt - this.earliestStart };
+  }
+
+  private async receive(
+    answer: ValueAnswer,
+    body: Uint8Array,
+    asked: Instant,
+    since: Moment,
+  ): Promise<LoadOutcome | 'refused' | UnsharedReason> {
+    const { client } = this.parts.cache;
+    await client.whenInputHandled();
+    client.flushIfThawed();
+    if (client.freshness.isBehind) return 'too-old';
+    const value = this.parts.codec.decode({ body, fingerprint: answer.header.fingerprint }, this.read.revive);
+    if (value === undefined) return 'class';
+    const header = applyOwnOptions(this.read, value, answer.header);
+    const outcome = header && this.accept(value, header, startOf(answer.age, asked), since);
+    return outcome ?? 'refused';
   }
 
   private accept(value: unknown, header: ValueHeader, start: Instant, since: Moment): LoadOutcome | undefined {
     const { id, settings } = this.read;
-    const { own } = header;
     const deadlines = this.parts.validity.judge(id, header, start, this.miss);
     if (deadlines === undefined) return undefined;
+    const [ownTags] = header.own;
+    const inheritedTags = new Set(header.inherited.flatMap(([tags]) => tags));
+    const bases = basesOf(id, header, start);
     return {
       kind: 'value',
       value,
-      tags: own.tags.concat(header.inherited.tags),
-      ownTagCount: own.tags.length,
-      since: { sequence: since.sequence, at: start.nodeAt + header.inherited.startedMs },
+      tags: [...ownTags, ...inheritedTags],
+      ownTagCount: ownTags.length,
+      bases,
+      since: { sequence: since.sequence, at: Math.min(...bases.map(({ startedAt }) => startedAt)) },
       ...deadlines,
       isPrivate: false,
       isExclusive: false,
@@ -177,31 +193,8 @@ export class Fetch {
     };
   }
 
-  private describe(entry: Entry, facts: LoadFacts, start: Instant, fingerprint: string): ValueHeader {
-    const { inherit, settings } = this.read;
-    const { oldestAt, handlerStartedAt = Infinity } = facts;
-    const ownLoad: Omit<Basis, 'tags'> = {
-      startedMs: 0,
-      handlerStartedMs: handlerStartedAt - start.processAt,
-      sourceLagMs: settings.sourceLagMs,
-    };
-    // Inner entries keep neither their handler nor their lag, so the worst is assumed.
-    const innerLoads: Omit<Basis, 'tags'> = {
-      startedMs: -roundUp(Math.max(0, start.nodeAt - oldestAt)),
-      handlerStartedMs: -Infinity,
-      sourceLagMs: this.parts.cache.client.bus.longestSourceLagMs,
-    };
-    // Without `inherit`, the entry's own tags also stand for what its loader has read.
-    const omitsInherited = !inherit && oldestAt !== Infinity;
-    return {
-      fingerprint,
-      own: { ...(omitsInherited ? innerLoads : ownLoad), tags: entry.tags.slice(0, entry.ownTagCount) },
-      inherited: { ...innerLoads, tags: entry.tags.slice(entry.ownTagCount) },
-      omitsInherited,
-      loadedMs: performance.now() - start.processAt,
-      freshUntilMs: entry.freshUntil - start.processAt,
-      trustedUntilMs: entry.trustedUntil - start.nodeAt,
-      recheckMs: entry.recheckAt - start.processAt,
-    };
+  private encodeOffer(header: ValueHeader, { body, fingerprint }: EncodedValue): Uint8Array {
+    const lease = this.lease?.name.lease ?? 0;
+    return encodePacket({ type: 'offer', id: this.read.id, lease, header: { ...header, fingerprint } }, body);
   }
 }

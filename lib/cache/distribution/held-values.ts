@@ -22,12 +22,17 @@ export class HeldValues {
     return entry !== undefined && this.entries.isFresh(entry) ? (entry.value as HeldValue) : undefined;
   }
 
+  delete(id: string): void {
+    this.entries.table.delete(heldSlotOf(id));
+  }
+
   set(id: string, value: HeldValue, since: Moment, bytes: number): void {
     const { maxBytes } = this.entries.settings;
     if (bytes > (maxBytes ?? Infinity)) return;
     const { start, header } = value;
     // Readers check the inherited tags, which could be thousands.
-    const tags = [keyTag(id), ...header.own.tags];
+    const [ownTags] = header.own;
+    const tags = [keyTag(id), ...ownTags];
     const freshUntil = start.processAt + header.freshUntilMs;
     this.entries.table.set(heldSlotOf(id), {
       kind: 'value',

@@ -7,10 +7,12 @@ import type { BusClient } from '../bus/bus-client.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import { type HeldValue, HeldValues } from './held-values.js';
 import { ageOf, type Instant, instantOf } from './instant.js';
-import { decodePacket, encodePacket, type Question } from './messages.js';
+import { decodePacket, encodePacket, type FetchQuestion, type Question } from './messages.js';
 
 /** A reader hears from the home within this time even while a load runs, so that it can tell a silent home, ms. */
 const POLL_MS = 50;
+/** A silent home does not delay a reader whose own loader is running. */
+const RACE_POLL_MS = 250;
 
 /** The replica that loads renews its lease at this interval. After `LEASE_MS` without that, another one gets it. */
 export const RENEW_MS = 200;
@@ -24,6 +26,8 @@ interface Lease {
   readonly since: Moment;
   expiresAt: number;
   readonly waiters: Set<Waiter>;
+  /** The expired lease that this one has replaced. Its load may only be slow, and still end first. */
+  readonly expired: Pick<Lease, 'start' | 'since'> | undefined;
 }
 
 interface Waiter {
@@ -54,56 +58,70 @@ export class Home {
     if (message.type === 'fetch') return this.serveFetch(request, message);
     request.end();
     const lease = this.leases.get(message.id);
-    if (lease?.since.sequence !== message.lease) return;
-    if (message.type === 'renew') {
-      lease.expiresAt = this.node.clock.now() + LEASE_MS;
-      return;
+    if (lease === undefined) return;
+    const named = [lease, lease.expired].find(each => each?.since.sequence === message.lease);
+    if (named !== undefined && message.type === 'offer') {
+      const value = { start: named.start, header: message.header, body };
+      this.values.set(message.id, value, named.since, request.payload.length);
+      answerWaiters(lease, value);
     }
-    this.leases.delete(message.id);
-    const value = message.type === 'offer' ? { start: lease.start, header: message.header, body } : undefined;
-    if (value !== undefined) this.values.set(message.id, value, lease.since, request.payload.length);
-    for (const waiter of lease.waiters) {
-      waiter.cancelTimer();
-      waiter.request.end(answerWith(value, waiter.arrival));
-    }
+    if (named !== lease) return;
+    if (message.type === 'release') answerWaiters(lease, undefined);
+    if (message.type === 'renew') lease.expiresAt = this.node.clock.now() + LEASE_MS;
+    else this.leases.delete(message.id);
   }
 
   dropLeases(): void {
     this.leases.clear();
   }
 
-  private serveFetch(request: IncomingRequest, { id, maxAgeMs }: Question & { type: 'fetch' }): void {
+  private serveFetch(request: IncomingRequest, { id, maxAgeMs, isRacing }: FetchQuestion): void {
     const now = instantOf(this.node);
     const isYoungEnough = (start: Instant): boolean => ageOf(start, now).nodeMs < maxAgeMs;
     const value = this.values.get(id);
     if (value !== undefined && isYoungEnough(value.start)) return request.end(answerWith(value, now));
     const lease = this.leases.get(id);
     // A holder that asks again has given its load up, or calls from within it.
-    const isLoading = lease !== undefined && now.nodeAt < lease.expiresAt && lease.holder !== request.from.id;
-    if (isLoading && isYoungEnough(lease.start)) this.addWaiter(lease, request, now);
+    const isSuitable = lease !== undefined && lease.holder !== request.from.id && isYoungEnough(lease.start);
+    if (isRacing && isSuitable) this.addWaiter(lease, request, now, RACE_POLL_MS);
+    else if (isRacing) request.end(answerWith(undefined, now));
+    else if (isSuitable && now.nodeAt < lease.expiresAt) this.addWaiter(lease, request, now, POLL_MS);
     else this.grant(id, request, now);
   }
 
   private grant(id: string, request: IncomingRequest, start: Instant): void {
     const since = momentOf(this.node.clock);
+    const previous = this.leases.peek(id);
+    const hasExpired = previous !== undefined && start.nodeAt >= previous.expiresAt;
+    // Each further reader would refuse the value too, and then ask for a lease of its own.
+    this.values.delete(id);
     this.leases.set(id, {
       holder: request.from.id,
       start,
       since,
       expiresAt: start.nodeAt + LEASE_MS,
       // A later load serves them too.
-      waiters: this.leases.peek(id)?.waiters ?? new Set(),
+      waiters: previous?.waiters ?? new Set(),
+      expired: hasExpired ? { start: previous.start, since: previous.since } : undefined,
     });
     request.end(encodePacket({ type: 'granted', lease: since.sequence }));
   }
 
-  private addWaiter({ waiters }: Lease, request: IncomingRequest, arrival: Instant): void {
-    const cancelTimer = this.node.clock.schedule(arrival.nodeAt + POLL_MS, () => {
+  private addWaiter({ waiters }: Lease, request: IncomingRequest, arrival: Instant, pollMs: number): void {
+    const cancelTimer = this.node.clock.schedule(arrival.nodeAt + pollMs, () => {
       waiters.delete(waiter);
       request.end(encodePacket({ type: 'pending' }));
     });
     const waiter = { request, arrival, cancelTimer };
     waiters.add(waiter);
+  }
+}
+
+function answerWaiters({ waiters }: Lease, value: HeldValue | undefined): void {
+  for (const waiter of waiters) {
+    waiters.delete(waiter);
+    waiter.cancelTimer();
+    waiter.request.end(answerWith(value, waiter.arrival));
   }
 }
 

@@ -1,8 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import type { GwyhNode } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/node-internals.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
-import { type Answer, decodePacket, encodePacket, type Packet, type Question } from './messages.js';
+import { type Answer, decodePacket, encodePacket, type FetchQuestion, type Packet } from './messages.js';
 
 /** What a silent home costs a reader, ms. */
 const ANSWER_TIMEOUT_MS = 100;
@@ -10,32 +9,29 @@ const ANSWER_TIMEOUT_MS = 100;
 const AVOID_MS = 5_000;
 const MAX_AVOIDED = 1_000;
 
-/** A value may take longer than an answer, because no reader waits for this request, ms. */
-const TELL_TIMEOUT_MS = 1_000;
+/** The timeout of a request that holds no reader up, ms. */
+const BACKGROUND_TIMEOUT_MS = 1_000;
 
 /** A slow database must not turn into a flood of requests. Further misses load for themselves. */
 const MAX_OPEN_REQUESTS = 256;
 
-/** Chooses the homes of keys, and sends them requests. */
+type Purpose = 'race' | 'other';
+
+/** Sends requests to the homes of keys. */
 export class Homes {
   private readonly avoidedUntil = new LRUCache<MemberId, number>({ max: MAX_AVOIDED });
-  private openRequests = 0;
+  /** Races are counted apart, because they can last long, and must not keep new misses from asking. */
+  private readonly openRequests = { race: 0, other: 0 };
 
   constructor(
     private readonly node: GwyhNode,
     private readonly requestName: string,
   ) {}
 
-  /** Undefined if there is no other replica to share with. */
-  find(id: string): MemberId | undefined {
-    return internalsOf(this.node).findReplicaByKey(CACHE_NAMESPACE, this.requestName, id);
-  }
-
   /** Undefined if the home is avoided, or does not answer in time. The deadline is on the node's clock. */
-  async ask(home: MemberId, question: Question, deadline: number): Promise<Packet<Answer> | undefined> {
+  async ask(home: MemberId, question: FetchQuestion, deadline: number): Promise<Packet<Answer> | undefined> {
     const { clock } = this.node;
-    const isAvoided = clock.now() < (this.avoidedUntil.get(home) ?? -Infinity);
-    if (isAvoided || this.openRequests >= MAX_OPEN_REQUESTS) return undefined;
+    if (!this.mayAsk(home, 'other')) return undefined;
     const timeoutMs = Math.min(ANSWER_TIMEOUT_MS, Math.max(1, Math.ceil(deadline - clock.now())));
     try {
       return decodePacket(await this.request(home, encodePacket(question), timeoutMs));
@@ -46,18 +42,39 @@ export class Homes {
     }
   }
 
-  /** If this fails, the lease expires. */
-  tell(home: MemberId, payload: Uint8Array): void {
-    this.request(home, payload, TELL_TIMEOUT_MS).catch(() => undefined);
+  /** Like `ask()`, for a reader whose own loader is running. */
+  async askInRace(home: MemberId, question: FetchQuestion): Promise<Packet<Answer> | undefined> {
+    if (!this.mayAsk(home, 'race')) return undefined;
+    try {
+      const payload = encodePacket({ ...question, isRacing: true });
+      return decodePacket(await this.request(home, payload, BACKGROUND_TIMEOUT_MS, 'race'));
+    } catch {
+      return undefined;
+    }
   }
 
-  private async request(member: MemberId, payload: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    this.openRequests++;
+  /** If this fails, the lease expires. */
+  tell(home: MemberId, payload: Uint8Array): void {
+    this.request(home, payload, BACKGROUND_TIMEOUT_MS).catch(() => undefined);
+  }
+
+  private mayAsk(home: MemberId, purpose: Purpose): boolean {
+    const isAvoided = this.node.clock.now() < (this.avoidedUntil.get(home) ?? -Infinity);
+    return !isAvoided && this.openRequests[purpose] < MAX_OPEN_REQUESTS;
+  }
+
+  private async request(
+    member: MemberId,
+    payload: Uint8Array,
+    timeoutMs: number,
+    purpose: Purpose = 'other',
+  ): Promise<Uint8Array> {
+    this.openRequests[purpose]++;
     try {
       const options = { namespace: CACHE_NAMESPACE, member, timeoutMs };
       return (await this.node.request(this.requestName, payload, options)).payload;
     } finally {
-      this.openRequests--;
+      this.openRequests[purpose]--;
     }
   }
 }

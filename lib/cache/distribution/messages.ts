@@ -2,20 +2,19 @@
 
 const LENGTH_BYTES = 4;
 
-/** What a value holds of some tags: all that was invalidated before `startedMs`. */
-export interface Basis {
-  readonly tags: readonly string[];
-  readonly startedMs: number;
-  /** When the handler began that ran the loader. Its transaction may have read a snapshot of that time. */
-  readonly handlerStartedMs: number;
-  readonly sourceLagMs: number;
-}
+/** A `Basis` with relative times. It is a tuple, because a header can have thousands. */
+export type SentBasis = readonly [
+  tags: readonly string[],
+  startedMs: number,
+  handlerStartedMs: number,
+  sourceLagMs: number,
+];
 
 /** Describes a loaded value. Its times are in ms from the start of the lease, so no clock time travels. */
 export interface ValueHeader {
-  readonly fingerprint: string;
-  readonly own: Basis;
-  readonly inherited: Basis;
+  readonly fingerprint?: string;
+  readonly own: SentBasis;
+  readonly inherited: readonly SentBasis[];
   /** Whether `inherit: false` has left out the tags of inner entries. */
   readonly omitsInherited: boolean;
   /** As in `Entry`. */
@@ -31,14 +30,28 @@ export interface Age {
   readonly processMs: number;
 }
 
+export interface FetchQuestion {
+  readonly type: 'fetch';
+  readonly id: string;
+  readonly maxAgeMs: number;
+  /** Set if the reader's own loader has begun, and so cannot have a lease. */
+  readonly isRacing?: boolean;
+}
+
+export interface ValueAnswer {
+  readonly type: 'value';
+  /** The age of the value's lease when the question arrived. */
+  readonly age: Age;
+  readonly header: ValueHeader;
+}
+
 export type Question =
-  | { readonly type: 'fetch'; readonly id: string; readonly maxAgeMs: number }
+  | FetchQuestion
   | { readonly type: 'renew' | 'release'; readonly id: string; readonly lease: number }
   | { readonly type: 'offer'; readonly id: string; readonly lease: number; readonly header: ValueHeader };
 
 export type Answer =
-  /** The age is that of the value's lease when the question arrived. */
-  | { readonly type: 'value'; readonly age: Age; readonly header: ValueHeader }
+  | ValueAnswer
   | { readonly type: 'granted'; readonly lease: number }
   | { readonly type: 'pending' }
   | { readonly type: 'declined' };

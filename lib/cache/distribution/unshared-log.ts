@@ -2,13 +2,13 @@ import type { KeyWarnings, NamedKey } from '../bus/key-warnings.js';
 
 /** Why a replica loads for itself despite `distribute`. A reason without advice passes by itself. */
 const ADVICE = {
-  class:
-    'it would not arrive the same (reason: class). Pass a "revive" function that rebuilds its classes, nested ones too, ' +
-    'and freezes what was frozen. If it has functions, symbols or #private fields, cache plain data or set "distribute: false".',
+  class: 'it would not arrive the same (reason: class).',
   size: 'it is over 256 KiB or "maxMessageBytes" (reason: size). Cache smaller parts, or set "distribute: false".',
   'second-cache':
     'an older cache of this node has the same keys (reason: second-cache). Give each cache its own "namespace".',
   'no-service': 'this node cannot tell which members are its replicas (reason: no-service). Set "service".',
+  // It concerns all keys, so `Replicas` warns of it.
+  zone: undefined,
   home: undefined,
   'slow-load': undefined,
   'too-old': undefined,
@@ -25,10 +25,11 @@ export class UnsharedLog {
     private readonly warnings: KeyWarnings,
   ) {}
 
-  record(reason: UnsharedReason, key: NamedKey): undefined {
+  record(reason: UnsharedReason, key: NamedKey, obstacle?: string): undefined {
     this.totals[reason] = (this.totals[reason] ?? 0) + 1;
     const advice = ADVICE[reason];
-    if (advice !== undefined)
-      this.warnings.warn(`unshared ${reason}`, key, `is loaded by each replica, because ${advice}`);
+    if (advice === undefined) return;
+    const cause = obstacle === undefined ? advice : `${advice} ${obstacle}`;
+    this.warnings.warn(`unshared ${reason}`, key, `is loaded by each replica, because ${cause}`);
   }
 }

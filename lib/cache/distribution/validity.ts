@@ -1,11 +1,12 @@
 import type { BusClient } from '../bus/bus-client.js';
-import { keyTag } from '../entries/dependencies.js';
+import type { Basis } from '../entries/basis.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import type { RecentInvalidations } from '../entries/recent-invalidations.js';
 import type { Instant } from './instant.js';
 import type { ValueHeader } from './messages.js';
+import { asReceived, basesOf } from './value-header.js';
 
-export type Deadlines = Required<Pick<LoadOutcome, 'expiresAt' | 'trustedUntil' | 'recheckAt'>>;
+type Deadlines = Required<Pick<LoadOutcome, 'expiresAt' | 'trustedUntil' | 'recheckAt'>>;
 
 /**
  * The one rule of `distribute`: a fetched value counts as a local load that began when the value's load did. Only what
@@ -28,18 +29,31 @@ export class Validity {
 
   /** Undefined if a local load from `start` would not have served the miss. */
   judge(id: string, header: ValueHeader, start: Instant, miss: Instant): Deadlines | undefined {
+    const sent = {
+      expiresAt: start.processAt + header.freshUntilMs,
+      trustedUntil: start.nodeAt + header.trustedUntilMs,
+      recheckAt: start.processAt + header.recheckMs,
+    };
+    return this.tighten(sent, basesOf(id, header, start), start, miss);
+  }
+
+  /** Whether a replica that has seen the same invalidations would refuse a value that is built from these loads now. */
+  wouldRefuse(bases: readonly Basis[], now: Instant): boolean {
+    const unlimited = { expiresAt: Infinity, trustedUntil: Infinity, recheckAt: Infinity };
+    const received = bases.map(basis => asReceived(basis, now));
+    return this.tighten(unlimited, received, now, now) === undefined;
+  }
+
+  private tighten(deadlines: Deadlines, bases: readonly Basis[], start: Instant, miss: Instant): Deadlines | undefined {
     const { client, recent } = this;
-    const expiresAt = start.processAt + header.freshUntilMs;
-    let trustedUntil = start.nodeAt + header.trustedUntilMs;
-    let recheckAt = start.processAt + header.recheckMs;
-    const own = { ...header.own, tags: [keyTag(id), ...header.own.tags] };
-    for (const { tags, startedMs, handlerStartedMs, sourceLagMs } of [own, header.inherited]) {
-      if (tags.length === 0) continue;
-      const startedAt = start.nodeAt + startedMs;
+    const { expiresAt } = deadlines;
+    let { trustedUntil, recheckAt } = deadlines;
+    for (const { tags, startedAt, handlerStartedAt, sourceLagMs } of bases) {
       if (startedAt <= this.earliestStart(tags, miss)) return undefined;
       if (client.freshness.hasOutlived({ at: startedAt }, this.partitionTtlMs)) return undefined;
-      trustedUntil = Math.min(trustedUntil, recent.trustedUntil(id, tags, startedAt, sourceLagMs));
-      const dueAt = recent.commits?.recheckAt(tags, start.processAt + startedMs, start.processAt + handlerStartedMs);
+      trustedUntil = Math.min(trustedUntil, recent.trustedUntil(tags, startedAt, sourceLagMs));
+      const startedAtInProcess = start.processAt + (startedAt - start.nodeAt);
+      const dueAt = recent.commits?.recheckAt(tags, startedAtInProcess, handlerStartedAt);
       recheckAt = Math.min(recheckAt, dueAt ?? Infinity);
     }
     const wasFresh = miss.nodeAt < trustedUntil && miss.processAt < Math.min(expiresAt, recheckAt);

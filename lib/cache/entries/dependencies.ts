@@ -1,5 +1,6 @@
 import type { Invalidation } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
+import type { Basis } from './basis.js';
 import type { LoadOutcome } from './outcome.js';
 
 /** No id begins with this character. */
@@ -46,6 +47,10 @@ export class Dependencies {
   recheckAt = Infinity;
   /** When the load of the oldest value began, on the node's clock. */
   oldestAt = Infinity;
+  /** The loads that the values were built from. Undefined without `distribute`, and once one of them is not known. */
+  bases: Set<Basis> | undefined;
+  /** Whether the other replicas wait for the loader's value. */
+  isForReplicas = false;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
 
   constructor(private readonly start: Moment) {}
@@ -55,20 +60,25 @@ export class Dependencies {
     for (const tag of tags) this.tags.set(tag, Math.min(sequence, this.tags.get(tag) ?? Infinity));
     if (this.tags.size <= MAX_TAGS) return;
     this.tags.clear();
+    this.bases = undefined;
     this.add(ANYTHING, this.start.sequence);
     this.state = 'overflowed';
   }
 
-  addOutcome({ tags, trustedUntil, recheckAt, since }: LoadOutcome, sequence: number): void {
+  addOutcome({ tags, bases, trustedUntil, recheckAt, since }: LoadOutcome, sequence: number): void {
     this.add(tags, sequence);
     this.trustedUntil = Math.min(this.trustedUntil, trustedUntil);
     this.recheckAt = Math.min(this.recheckAt, recheckAt);
     this.oldestAt = Math.min(this.oldestAt, since.at);
+    for (const basis of bases ?? []) this.bases?.add(basis);
+    if (bases === undefined || (this.bases?.size ?? 0) > MAX_TAGS) this.bases = undefined;
   }
 
   /** A socket or timer that the loader has created keeps this object, so it must not stay large. */
   end(): void {
     this.state = 'ended';
+    this.bases = undefined;
+    this.isForReplicas = false;
     this.tags.clear();
   }
 }

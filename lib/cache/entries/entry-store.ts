@@ -118,6 +118,7 @@ export class EntryStore {
       value: stored,
       tags,
       ownTagCount,
+      bases: outcome.bases,
       since,
       trustedUntil,
       recheckAt,

@@ -66,7 +66,8 @@ export function withinTagBudget(entry: Entry, heldTags: number, maxEntries: numb
   const { tags } = entry;
   const budget = Math.max(MIN_TAG_BUDGET, TAGS_PER_ENTRY * maxEntries);
   const fits = tags.length <= TAGS_PER_ENTRY || heldTags + tags.length <= budget;
-  return fits || !tags.some(isKeyTag) ? entry : { ...entry, tags: [...tags.slice(0, entry.ownTagCount), ...ANYTHING] };
+  if (fits || !tags.some(isKeyTag)) return entry;
+  return { ...entry, tags: [...tags.slice(0, entry.ownTagCount), ...ANYTHING], bases: undefined };
 }
 
 /** Why an invalidation covers the entry in this slot. Undefined if it names the entry's key or one of its own tags. */

@@ -1,5 +1,6 @@
 import type { ValueFunction } from '../base/cache-options.js';
 import type { Moment } from '../base/moment.js';
+import type { Basis } from './basis.js';
 
 /** What a load has produced. */
 export interface LoadOutcome {
@@ -11,6 +12,8 @@ export interface LoadOutcome {
   readonly tags: readonly string[];
   /** How many of those, from the first on, are not inherited. */
   readonly ownTagCount: number;
+  /** With `distribute`, the value's own load and then those that it was built from, if all are known. */
+  readonly bases?: readonly Basis[];
   /** The start of the load, or of its transaction. The value holds all that was invalidated before. */
   readonly since: Moment;
   /** The end of `sourceLagMs` on the node's clock, or Infinity. After it, the value counts as invalidated. */

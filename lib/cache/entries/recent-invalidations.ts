@@ -1,7 +1,6 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import type { Invalidation } from '../base/invalidation.js';
 import { type Moment, nextSequence } from '../base/moment.js';
-import { keyTag } from './dependencies.js';
 import { LastInvalidations } from './last-invalidations.js';
 import { CommitRechecks } from './rechecks.js';
 
@@ -46,9 +45,9 @@ export class RecentInvalidations {
   }
 
   /** When a value expires because its source may have lagged at `startedAt`, or Infinity. */
-  trustedUntil(id: string, tags: readonly string[], startedAt: number, lagMs: number): number {
+  trustedUntil(tags: readonly string[], startedAt: number, lagMs: number): number {
     if (lagMs === 0) return Infinity;
-    const changedAt = this.times.latestOf([keyTag(id), ...tags]);
+    const changedAt = this.times.latestOf(tags);
     // Only the last invalidation's time is kept. If that came during the load, assume that the source lagged.
     if (changedAt > startedAt) return startedAt;
     return startedAt < changedAt + lagMs ? changedAt + lagMs : Infinity;

@@ -34,6 +34,8 @@ export interface NodeInternals {
   readonly wasListConfirmed: boolean;
   /** Whether the node has announced its end. */
   readonly isEnding: boolean;
+  /** The main script, if the service name is only that of a package.json, which several applications may share. */
+  readonly distinguishingScript: string | undefined;
 
   /** The message of the errors after `close()`. `GwyhModule` sets it. */
   closedMessage?: string;
@@ -108,8 +110,8 @@ export interface NodeInternals {
   /** See `EnginePump.whenInputHandled()`. */
   whenInputHandled(): Promise<void> | undefined;
 
-  /** See `RequestClient.findByKey()`. Considers the members of this service and zone that advertise the name. */
-  findReplicaByKey(namespace: string, name: string, key: string): NodeId | undefined;
+  /** See `RequestClient.findByKey()`. Considers the members of this service that advertise the name, by default in all zones. */
+  findReplicaByKey(namespace: string, name: string, key: string, zones?: readonly string[]): NodeId | undefined;
   /** The requests and queue groups that a member advertises. Needs no answer from it, and works with release 0.2.0. */
   advertisedBy(id: NodeId): PatternInfo[];
   /** See `RunningNode.explainFailedJoin()`. */

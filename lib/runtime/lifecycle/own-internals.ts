@@ -1,4 +1,5 @@
 import type { BroadcastEvent, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
+import { ownApplication } from '../config/application.js';
 import type { Expectation } from '../config/expected-groups.js';
 import { parseZones } from '../config/zones.js';
 import type { Loss } from '../groups/base/lost-events.js';
@@ -61,6 +62,10 @@ export class OwnInternals implements NodeInternals {
 
   get isEnding(): boolean {
     return this.#parts.handlers.isEnding;
+  }
+
+  get distinguishingScript(): string | undefined {
+    return this.#parts.settings.service === undefined ? ownApplication().script : undefined;
   }
 
   emitToService(
@@ -158,9 +163,9 @@ export class OwnInternals implements NodeInternals {
     return this.#host.started()?.pump.whenInputHandled();
   }
 
-  findReplicaByKey(namespace: string, name: string, key: string): NodeId | undefined {
-    const { queries, instance, settings } = this.#parts;
-    const query = queries.parse(name, NO_BYTES, { namespace, key, service: instance.service, zones: [settings.zone] });
+  findReplicaByKey(namespace: string, name: string, key: string, zones?: readonly string[]): NodeId | undefined {
+    const { queries, instance } = this.#parts;
+    const query = queries.parse(name, NO_BYTES, { namespace, key, service: instance.service, zones });
     return this.#host.running()?.messaging.client.findByKey(query);
   }
 

@@ -1,37 +1,7 @@
 import { Exclude, instanceToPlain } from 'class-transformer';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
-import { NodeCluster } from '../../support/nodes/node-cluster.js';
-
-const KEYS = Array.from({ length: 12 }, (_, i) => `row:${i}`);
-
-afterEach(() => void vi.restoreAllMocks());
-
-async function startFleet(options = {}, nodeOptions = [{}, {}, {}]) {
-  const cluster = new NodeCluster(1, { defaults: () => ({ service: 'shop' }) });
-  vi.spyOn(performance, 'now').mockImplementation(() => 1 + cluster.network.now());
-  const caches = [];
-  await cluster.add(nodeOptions, node => caches.push(new GwyhCache(node, { distribute: true, ...options })));
-  await cluster.pass(6_000);
-  return {
-    cluster,
-    caches,
-    total: name => caches.reduce((sum, cache) => sum + cache.stats()[name], 0),
-    slowly: (ms, value) => () => cluster.sleep(ms).then(() => value),
-    /** Reads on one replica after the other. */
-    async readInTurn(...args) {
-      const values = [];
-      for (const cache of caches) values.push(await cluster.outcome(cache.wrap(...args)));
-      await cluster.pass(50);
-      return values;
-    },
-    /** How long a read takes, and its value. */
-    async time(reading) {
-      const start = cluster.network.now();
-      return cluster.outcome(reading.then(value => ({ value, ms: cluster.network.now() - start })));
-    },
-  };
-}
+import { KEYS, startFleet } from './fleet.js';
 
 class User {
   name = 'Ada';

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { digestOf } from '../base/invalidation.js';
+import { type ClassList, isOwnConstructor } from './class-list.js';
 
 /** A `#private` member as it is written, and as TypeScript and SWC compile it for older targets. */
 const PRIVATE_MEMBER = /\bthis\.#|__classPrivateField|_class_private_field/;
@@ -10,14 +11,14 @@ const classNames = new WeakMap<object, string>();
  * A digest of a value's data and classes, which two processes can compare. Unlike `isDeepStrictEqual()`, it includes
  * properties that are not enumerable. Throws if the value has state that cannot be read, such as a function.
  */
-export function fingerprintOf(root: unknown): string {
+export function fingerprintOf(root: unknown, classes: ClassList): string {
   const seen = new Map<object, number>();
 
   function describe(value: unknown): string {
     if (typeof value === 'string') return `${value.length}"${value}`;
     if (typeof value === 'function' || typeof value === 'symbol') throw new TypeError('Not data');
     if (typeof value !== 'object' || value === null) return `${typeof value} ${String(value)}`;
-    const className = classNameOf(Object.getPrototypeOf(value) as object | null);
+    const className = classes.classOf(value)?.id ?? classNameOf(Object.getPrototypeOf(value) as object | null);
     if (types.isDate(value)) return `${className}(${value.getTime()})${describeProperties(value)}`;
     if (ArrayBuffer.isView(value)) {
       return `${className}(${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64')})`;
@@ -34,7 +35,8 @@ export function fingerprintOf(root: unknown): string {
     const names = Object.getOwnPropertyNames(object).toSorted();
     const properties = names.map(name => {
       const { value, get, enumerable } = Object.getOwnPropertyDescriptor(object, name)!;
-      return `${describe(name)}${enumerable ? ':' : '~'}${describe(get ?? value)}`;
+      const content = isOwnConstructor(name, value, classes.classOf(object)) ? 'class' : describe(get ?? value);
+      return `${describe(name)}${enumerable ? ':' : '~'}${content}`;
     });
     return `{${properties.join()}}${Object.isFrozen(object) ? 'frozen' : ''}`;
   }

@@ -1,0 +1,66 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import { internalsOf } from '../../runtime/node-internals.js';
+import type { CacheSettings } from '../base/cache-options.js';
+import { CACHE_NAMESPACE, digestOf, type MemberId } from '../base/invalidation.js';
+
+/** Release 0.10.0 has format 1. Its request has another name, so the two share nothing. */
+const FORMAT = 2;
+
+/** A deploy can leave a replica alone in its zone for a shorter time than this, ms. */
+const APART_MS = 60_000;
+
+/** Knows with which members a cache shares its values. */
+export class Replicas {
+  /** Only members that advertise the same name are replicas. */
+  readonly requestName: string;
+  /** Undefined stands for all. */
+  private readonly zones: readonly string[] | undefined;
+  /** Since when each miss has found replicas only in other zones, on the node's clock. */
+  private apartSince = Infinity;
+  private hasWarned = false;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly settings: CacheSettings,
+  ) {
+    const { namespace, distributeAcrossZones } = settings;
+    const traits = [namespace, internalsOf(node).distinguishingScript, distributeAcrossZones];
+    this.requestName = `fetch ${FORMAT} ${digestOf(JSON.stringify(traits))}`;
+    this.zones = distributeAcrossZones ? undefined : [node.zone];
+  }
+
+  /** Undefined if there is no other replica to share with. */
+  findHome(id: string): MemberId | undefined {
+    const home = this.find(id, this.zones);
+    const isApart = home === undefined && this.find(id, undefined) !== undefined;
+    this.apartSince = isApart ? Math.min(this.apartSince, this.node.clock.now()) : Infinity;
+    return home;
+  }
+
+  /** Whether all other replicas have long been in other zones, as of the last `findHome()`. */
+  get areInOtherZones(): boolean {
+    return this.node.clock.now() - this.apartSince >= APART_MS;
+  }
+
+  warnOfZonesOnce(): void {
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    this.settings.logger.warn(
+      `The option "distribute" saves no loads here, because no other replica is in the zone ${JSON.stringify(this.node.zone)} ` +
+        '(reason: zone). If the zones are close together, set "distributeAcrossZones: true" on all replicas.',
+    );
+  }
+
+  describe(): string {
+    const { node } = this;
+    const script = internalsOf(node).distinguishingScript;
+    const place = this.zones === undefined ? 'in all zones' : `in the zone ${JSON.stringify(node.zone)}`;
+    const sharing = `GwyhCache shares values with the instances of the service ${JSON.stringify(node.instance.service)} ${place}`;
+    if (script === undefined) return `${sharing}.`;
+    return `${sharing} whose main script is ${JSON.stringify(script)}. If that fits another application too, set "service" (GWYH_SERVICE).`;
+  }
+
+  private find(id: string, zones: readonly string[] | undefined): MemberId | undefined {
+    return internalsOf(this.node).findReplicaByKey(CACHE_NAMESPACE, this.requestName, id, zones);
+  }
+}

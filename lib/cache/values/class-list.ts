@@ -1,0 +1,61 @@
+import type { Class } from '../base/cache-options.js';
+import { digestOf } from '../base/invalidation.js';
+
+/** A `#private` member as it is written, and as TypeScript, SWC, Babel and esbuild compile it for older targets. */
+const PRIVATE_MEMBER = /\w\.#\w|_classPrivateField|_class_private_field|__privateAdd/;
+const BUILT_IN = /\{\s*\[native code\]\s*\}$/;
+
+export interface ListedClass {
+  readonly type: Class;
+  /** A digest of its code. A name would not do: a minifier gives it to another class in the next build. */
+  readonly id: string;
+}
+
+/** The option `classes`. It leaves out those whose instances hold more than their properties. */
+export class ClassList {
+  private readonly byPrototype = new Map<unknown, ListedClass>();
+  private readonly byId = new Map<string, ListedClass>();
+
+  constructor(types: readonly Class[]) {
+    for (const type of types) {
+      if (hasHiddenState(type)) continue;
+      const listed = { type, id: digestOf(JSON.stringify([type.name, sourcesOf(type)])) };
+      this.byPrototype.set(type.prototype, listed);
+      this.byId.set(listed.id, listed);
+    }
+  }
+
+  get isEmpty(): boolean {
+    return this.byId.size === 0;
+  }
+
+  /** A subclass of a listed class is not listed. */
+  classOf(object: object): ListedClass | undefined {
+    return this.byPrototype.get(Object.getPrototypeOf(object));
+  }
+
+  withId(id: string): ListedClass | undefined {
+    return this.byId.get(id);
+  }
+}
+
+/** Whether a property only repeats the object's class, as with each `Decimal`. */
+export function isOwnConstructor(name: PropertyKey, value: unknown, listed: ListedClass | undefined): boolean {
+  return name === 'constructor' && listed !== undefined && value === listed.type;
+}
+
+/** Whether the class has `#private` members, or extends a built-in class such as `Map`. */
+export function hasHiddenState(type: Class): boolean {
+  return sourcesOf(type).some(source => PRIVATE_MEMBER.test(source) || BUILT_IN.test(source));
+}
+
+/** The code of a class and of its base classes, without `Object`. */
+function sourcesOf(type: Class): string[] {
+  const sources = [Function.prototype.toString.call(type)];
+  let base: object | null = Object.getPrototypeOf(type.prototype);
+  while (base !== null && Object.getPrototypeOf(base) !== null) {
+    sources.push(Function.prototype.toString.call(base.constructor));
+    base = Object.getPrototypeOf(base);
+  }
+  return sources;
+}

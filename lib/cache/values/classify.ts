@@ -1,0 +1,42 @@
+import { types } from 'node:util';
+import { type ClassList, isOwnConstructor } from './class-list.js';
+
+/**
+ * - `plain`: primitives, plain objects, arrays, dates and buffers, which are known to arrive the same.
+ * - `listed`: those, and instances of listed classes.
+ * - `doubtful`: anything else. Only a trial shows whether it arrives the same.
+ * - `too-large`: it has more properties than it may have bytes.
+ */
+export type ValueKind = 'plain' | 'listed' | 'doubtful' | 'too-large';
+
+/** Walks a value once, and runs no getter. */
+export function classify(root: unknown, classes: ClassList, maxBytes: number): ValueKind {
+  let kind: ValueKind = 'plain';
+  let properties = 0;
+  // The loop also visits what it adds.
+  const objects = new Set<object>([[root]]);
+  for (const object of objects) {
+    const prototype: unknown = Object.getPrototypeOf(object);
+    if (prototype === Buffer.prototype) continue;
+    if (!Object.isExtensible(object)) return 'doubtful';
+    const names = Reflect.ownKeys(object);
+    if (prototype === Date.prototype && types.isDate(object) && names.length === 0) continue;
+    const isArray = prototype === Array.prototype && Array.isArray(object);
+    const isPlain = isArray || prototype === Object.prototype;
+    const listed = isPlain ? undefined : classes.classOf(object);
+    if (listed !== undefined) kind = 'listed';
+    else if (!isPlain) return 'doubtful';
+    properties += names.length;
+    if (properties > maxBytes) return 'too-large';
+
+    for (const name of names) {
+      if (isArray && name === 'length') continue;
+      // A getter is not writable.
+      const { value, enumerable, writable } = Object.getOwnPropertyDescriptor(object, name)!;
+      if (!enumerable || !writable || typeof name === 'symbol' || typeof value === 'symbol') return 'doubtful';
+      if (typeof value === 'function' && !isOwnConstructor(name, value, listed)) return 'doubtful';
+      if (typeof value === 'object' && value !== null) objects.add(value);
+    }
+  }
+  return kind;
+}

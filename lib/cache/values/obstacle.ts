@@ -1,0 +1,82 @@
+import { types } from 'node:util';
+import type { Class } from '../base/cache-options.js';
+import { quotePath } from '../base/difference.js';
+import { type ClassList, hasHiddenState, isOwnConstructor } from './class-list.js';
+
+const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
+const BUILT_INS = new Set(['Object', 'Array', 'Date', 'Map', 'Set', 'RegExp', 'ArrayBuffer']);
+
+interface Part {
+  readonly path: readonly PropertyKey[];
+  readonly original: unknown;
+  /** Undefined if the trial has failed as a whole. */
+  readonly arrived: unknown;
+}
+
+/** Says which part of a value has not arrived the same in a trial, and gives the remedy. Shows no data. */
+export function describeObstacle(value: unknown, arrivedValue: unknown, classes: ClassList): string {
+  const seen = new Set<unknown>();
+  // The loop also visits what it appends.
+  const parts: Part[] = [{ path: [], original: value, arrived: arrivedValue }];
+  for (const { path, original, arrived } of parts) {
+    const problem = seen.has(original) ? undefined : findProblem(original, arrived, classes);
+    if (problem !== undefined) return `${path.length === 0 ? 'The value' : `Its part ${quotePath(path)}`} ${problem}`;
+    if (!isObject(original) || seen.has(original)) continue;
+    seen.add(original);
+    const arrivedChildren = childrenOf(arrived);
+    for (const [name, child] of childrenOf(original)) {
+      if (isOwnConstructor(name, child, classes.classOf(original))) continue;
+      parts.push({ path: [...path, name], original: child, arrived: arrivedChildren.get(name) });
+    }
+  }
+  return `If it has a "revive" function, that throws or changes the data. ${LAST_RESORT}`;
+}
+
+function findProblem(original: unknown, arrived: unknown, classes: ClassList): string | undefined {
+  if (typeof original === 'function' || typeof original === 'symbol') return `is a ${typeof original}. ${LAST_RESORT}`;
+  if (!isObject(original) || ArrayBuffer.isView(original)) return undefined;
+  if (types.isProxy(original)) return `is a Proxy. ${LAST_RESORT}`;
+  const type = constructorOf(original);
+  if (type === undefined) return `has no prototype. ${LAST_RESORT}`;
+  const instance = `is an instance of ${JSON.stringify(nameOf(original, type))}`;
+  if (hasHiddenProperty(original))
+    return `${instance}, with a getter, a symbol or a property that is not enumerable. ${LAST_RESORT}`;
+  if (!BUILT_INS.has(type.name) && classes.classOf(original) === undefined) {
+    if (hasHiddenState(type)) return `${instance}, which has #private or built-in state. ${LAST_RESORT}`;
+    const isRevived = isObject(arrived) && constructorOf(arrived) === type;
+    if (!isRevived) return `${instance}. Add that class to the cache's option "classes".`;
+  }
+  const isThawed = Object.isFrozen(original) && !Object.isFrozen(arrived);
+  return isThawed ? 'is frozen. Pass a "revive" function that freezes it again.' : undefined;
+}
+
+function constructorOf(object: object): Class | undefined {
+  const prototype: object | null = Object.getPrototypeOf(object);
+  const own: unknown = Object.getOwnPropertyDescriptor(object, 'constructor')?.value;
+  const type = typeof own === 'function' && own.prototype === prototype ? own : prototype?.constructor;
+  return typeof type === 'function' ? type : undefined;
+}
+
+/** A library's class may be minified, as `Decimal` is. */
+function nameOf(object: { readonly [Symbol.toStringTag]?: unknown }, type: Class): string {
+  const tag = object[Symbol.toStringTag];
+  return typeof tag === 'string' && !BUILT_INS.has(tag) ? tag : type.name;
+}
+
+function hasHiddenProperty(object: object): boolean {
+  const builtIn = Array.isArray(object) ? 'length' : 'lastIndex';
+  return Reflect.ownKeys(object).some(name => {
+    const { enumerable, get } = Object.getOwnPropertyDescriptor(object, name)!;
+    return typeof name === 'symbol' || get !== undefined || (!enumerable && name !== builtIn);
+  });
+}
+
+function childrenOf(value: unknown): Map<PropertyKey, unknown> {
+  if (!isObject(value) || ArrayBuffer.isView(value)) return new Map();
+  if (Array.isArray(value) || types.isMap(value) || types.isSet(value)) return new Map([...value].entries());
+  return new Map(Object.keys(value).map(name => [name, Object.getOwnPropertyDescriptor(value, name)!.value]));
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}

@@ -1,0 +1,110 @@
+import { deserialize, serialize } from 'node:v8';
+import { LRUCache } from 'lru-cache';
+import type { Class, ValueFunction } from '../base/cache-options.js';
+import { prefixOf } from '../base/key-prefix.js';
+import { ClassList } from './class-list.js';
+import { classify } from './classify.js';
+import { fingerprintOf } from './fingerprint.js';
+import { flatten, type FlatValue, rebuild } from './flat-value.js';
+import { describeObstacle } from './obstacle.js';
+
+/** After this many failed trials in a row, a prefix gets only one trial in `TRIAL_INTERVAL_MS`. */
+const MAX_FAILED_TRIALS = 3;
+const TRIAL_INTERVAL_MS = 10_000;
+const MAX_PREFIXES = 1_000;
+
+export interface EncodedValue {
+  readonly body: Uint8Array;
+  /** Only a value that has needed a trial has one. */
+  readonly fingerprint?: string;
+}
+
+/** Why a value cannot travel. */
+export interface Refusal {
+  readonly reason: 'size' | 'class';
+  readonly obstacle?: string;
+}
+
+interface FailedTrials {
+  readonly count: number;
+  readonly lastAt: number;
+  readonly refusal: Refusal;
+}
+
+const TOO_LARGE: Refusal = { reason: 'size' };
+
+/** Serializes the values that arrive the same. A *trial* finds that out by decoding the value as a reader would. */
+export class ValueCodec {
+  private readonly classes: ClassList;
+  private readonly failedTrials = new LRUCache<string, FailedTrials>({ max: MAX_PREFIXES });
+
+  constructor(
+    classes: readonly Class[],
+    private readonly maxBytes: number,
+  ) {
+    this.classes = new ClassList(classes);
+  }
+
+  encode(key: string, value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {
+    try {
+      const kind = classify(value, this.classes, this.maxBytes);
+      if (kind === 'too-large') return TOO_LARGE;
+      const isRevived = revive !== undefined && value !== null;
+      if (kind === 'doubtful' || isRevived) return this.tryUnlessHopeless(key, value, revive);
+      const body = serialize(kind === 'plain' ? [value] : flatten(value, this.classes));
+      return body.length > this.maxBytes ? TOO_LARGE : { body };
+    } catch {
+      return { reason: 'class', obstacle: 'It holds a Proxy, or is nested too deeply. Cache plain data.' };
+    }
+  }
+
+  /** Undefined unless the result equals the original. The reader may run other code than the replica that loaded it. */
+  decode({ body, fingerprint }: EncodedValue, revive: ValueFunction | undefined): unknown {
+    try {
+      const sent = this.deserialize(body);
+      if (fingerprint === undefined && revive === undefined) return sent;
+      const expected = fingerprint ?? fingerprintOf(sent, this.classes);
+      const value = applyRevive(sent, revive);
+      return fingerprintOf(value, this.classes) === expected ? value : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  private tryUnlessHopeless(key: string, value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {
+    // Two methods with one prefix may differ in having `revive`.
+    const prefix = `${typeof revive} ${prefixOf(key)}`;
+    const failed = this.failedTrials.get(prefix);
+    const now = performance.now();
+    if (failed && failed.count >= MAX_FAILED_TRIALS && now < failed.lastAt + TRIAL_INTERVAL_MS) return failed.refusal;
+    const result = this.runTrial(value, revive);
+    if ('body' in result) this.failedTrials.delete(prefix);
+    else if (result.reason === 'class')
+      this.failedTrials.set(prefix, { count: (failed?.count ?? 0) + 1, lastAt: now, refusal: result });
+    return result;
+  }
+
+  private runTrial(value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {
+    const { classes } = this;
+    let arrived: unknown;
+    try {
+      const body = serialize(classes.isEmpty ? [value] : flatten(value, classes));
+      if (body.length > this.maxBytes) return TOO_LARGE;
+      // Deserialized bytes are views of the body, and `revive` may modify them.
+      arrived = applyRevive(this.deserialize(new Uint8Array(body)), revive);
+      const fingerprint = fingerprintOf(value, classes);
+      if (fingerprintOf(arrived, classes) === fingerprint) return { body, fingerprint };
+    } catch {
+      // The error's message may quote the value.
+    }
+    return { reason: 'class', obstacle: describeObstacle(value, arrived, classes) };
+  }
+
+  private deserialize(body: Uint8Array): unknown {
+    return rebuild(deserialize(body) as FlatValue, this.classes);
+  }
+}
+
+function applyRevive(value: unknown, revive: ValueFunction | undefined): unknown {
+  return revive === undefined || value === null ? value : revive(value);
+}

@@ -1,0 +1,120 @@
+import { Exclude, instanceToPlain } from 'class-transformer';
+import * as fc from 'fast-check';
+import { expect, it, vi } from 'vitest';
+import { GwyhCache } from '../../../lib/cache/index.js';
+import { GwyhNode } from '../../../lib/runtime/index.js';
+import { KEYS, startFleet } from './fleet.js';
+
+class Role {}
+class Admin extends Role {}
+class User {
+  name = 'Ada';
+  passwordHash = 'secret';
+}
+Exclude()(User.prototype, 'passwordHash');
+class Registry extends Map {}
+class Account {
+  #balance = 0;
+  get balance() {
+    return this.#balance;
+  }
+}
+
+/** As in decimal.js, the instance has the constructor, and the prototype has none. */
+function Decimal(digits) {
+  this.constructor = Decimal;
+  this.digits = digits;
+}
+Decimal.prototype = { [Symbol.toStringTag]: 'Decimal' };
+
+const classes = [User, Role, Decimal, Registry, Account];
+const instanceOf = (type, fields) => Object.setPrototypeOf({ ...fields }, type.prototype);
+const userWith = fields => Object.assign(new User(), fields);
+
+it('random values with listed classes arrive the same, with their properties in order', async () => {
+  const { cluster, readInTurn, total } = await startFleet({ classes });
+  const names = fc.constantFrom('z', 'a', '1', '__proto__', 'toString', 'length');
+  const { value: values } = fc.letrec(tie => ({
+    fields: fc.array(fc.tuple(names, tie('value')), { maxLength: 4 }).map(Object.fromEntries),
+    value: fc.oneof(
+      { maxDepth: 4, depthSize: 'xlarge' },
+      fc.oneof(
+        fc.double(),
+        fc.string({ unit: 'binary' }),
+        fc.date(),
+        fc.constantFrom(null, undefined, Buffer.from('x')),
+      ),
+      fc.nat().map(digit => new Decimal([digit])),
+      tie('fields'),
+      fc.tuple(fc.constantFrom(User, Role), tie('fields')).map(([type, fields]) => instanceOf(type, fields)),
+      fc.sparseArray(tie('value'), { maxLength: 3 }),
+      tie('value').map(value => new Map([['key', new Set([value])]])),
+    ),
+  }));
+  const samples = fc.sample(fc.array(values, { minLength: 1, maxLength: 3 }), 150);
+  for (const [i, value] of samples.entries()) {
+    const [, fetched] = await readInTurn(`value:${i}`, () => value);
+    expect(fetched).toStrictEqual(value);
+    expect(JSON.stringify(fetched)).toBe(JSON.stringify(value));
+  }
+  expect([total('loads'), cluster.warnings]).toEqual([samples.length, []]);
+});
+
+it('a listed entity keeps its cycles, and works with revive', async () => {
+  const { readInTurn, total } = await startFleet({ classes });
+  const user = userWith({ price: new Decimal([5]) });
+  user.roles = [instanceOf(Role, { user })];
+  const [, fetched] = await readInTurn('a', () => Object.freeze(user), { revive: Object.freeze });
+  expect(fetched.roles[0].user).toBe(fetched);
+  expect([fetched.price.constructor, total('loads')]).toEqual([Decimal, 1]);
+});
+
+it('a reader loads for itself if it lacks the class, or has another one of that name', async () => {
+  const other = Object.defineProperty(class {}, 'name', { value: 'User' });
+  const options = [classes, classes.toReversed(), [], [other]].map(each => ({ classes: each }));
+  const { readInTurn, caches } = await startFleet(options, [{}, {}, {}, {}]);
+  expect(instanceToPlain(await readInTurn('a', () => new User()))).toEqual(options.map(() => ({ name: 'Ada' })));
+  expect(caches.map(cache => cache.stats().fetches)).toEqual([0, 1, 0, 0]);
+});
+
+it('a reader loads for itself if its revive changes plain data', async () => {
+  const { cluster, caches } = await startFleet();
+  await cluster.outcome(caches[0].wrap('a', () => ({ name: 'plain' })));
+  expect(await cluster.outcome(caches[1].wrap('a', () => new User(), { revive: userWith }))).toEqual(new User());
+});
+
+it.each([
+  [/".roles\[1\]" is an instance of "Admin". Add .*"classes"/, { roles: [new Role(), new Admin()] }],
+  [/".account" is an instance of "Account", which has #private/, { account: new Account() }],
+  [/".all" is an instance of "Registry", which has .*built-in/, { all: new Registry() }],
+  [/".price" is an instance of "Decimal". Add/, { price: new Decimal([1]) }, [User]],
+  [/".save" is a function/, { save() {} }],
+  [/".row" .* with a getter/, { row: Object.defineProperty({}, 'now', { get: () => 1, enumerable: true }) }],
+  [/".row" .* a symbol/, { row: { [Symbol('state')]: 1 } }],
+  [/".row" is frozen/, { row: Object.freeze({}) }],
+  [/holds a Proxy/, { row: new Proxy({}, {}) }],
+])('a value stays local, with the warning %s', async (pattern, fields, listed = classes) => {
+  const { cluster, readInTurn, total } = await startFleet({ classes: listed });
+  await readInTurn('a', () => userWith(fields));
+  expect([total('loads'), cluster.instances[0].warnings]).toEqual([3, [expect.stringMatching(pattern)]]);
+  expect(cluster.warnings.join()).not.toContain('secret');
+});
+
+it('a prefix whose values cannot travel is rarely tried, and still shares plain data', async () => {
+  const { cluster, caches, readInTurn, total } = await startFleet();
+  const revive = vi.fn<(plain: object) => object>(plain => plain);
+  for (const key of KEYS) await cluster.outcome(caches[0].wrap(key, () => new User(), { revive }));
+  expect(revive).toHaveBeenCalledTimes(3);
+  await readInTurn('row:plain', () => ({ id: 1 }));
+  await cluster.pass(10_000);
+  await readInTurn('row:mended', () => new User(), { revive: userWith });
+  expect(total('fetches')).toBe(4);
+});
+
+it.each([
+  [/"classes".*"User".*two classes have this name/, [User, Object.defineProperty(class {}, 'name', { value: 'User' })]],
+  [/classes\[1\].*circular import/, [User, undefined]],
+  [/use an array of classes/, User],
+])('invalid classes fail with %s', (message, invalid) => {
+  expect(() => new GwyhCache(new GwyhNode(), { classes: invalid })).toThrow(message);
+});
