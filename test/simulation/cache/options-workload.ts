@@ -1,11 +1,12 @@
 import { vi } from 'vitest';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Replicas } from './replicas.js';
+import { Replicas, Row } from './replicas.js';
 
 const KEYS = 6;
 const STEP_MS = 10;
 const LAG_MS = 80;
 const tagOf = key => `group-${key % 3}`;
+const isEntity = key => key < KEYS / 2;
 const countUntil = (list, time) => list.findLast(({ at }) => at <= time)?.version ?? 0;
 
 /**
@@ -37,7 +38,7 @@ export async function runOptionsWorkload(seed, cacheOptions = {}, replicas = new
       const version = countUntil(writes[key], network.now() - lagMs);
       await new Promise(resolve => setTimeout(resolve, pick([0, 0, 20, 60, 200])));
       if (random.unit() < 0.15) throw new Error('down');
-      return { key, version };
+      return Object.assign(isEntity(key) ? new Row() : {}, { key, version });
     }
     const reading = caches[index].wrap(`${key}`, load, {
       ttlMs: pick([10, 50, 1_000]),
@@ -46,8 +47,10 @@ export async function runOptionsWorkload(seed, cacheOptions = {}, replicas = new
       sourceLagMs: lagMs,
       tags: pick([[tagOf(key)], value => [tagOf(value.key)]]),
     });
-    const check = ({ version }) => {
+    const check = value => {
+      const { version } = value;
       result.served++;
+      if (value instanceof Row !== isEntity(key)) result.invalid.push(`key ${key}: another class`);
       if (version < oldestValid) result.invalid.push(`key ${key}: version ${version} after ${oldestValid}`);
     };
     reading.then(check, () => undefined);

@@ -88,8 +88,11 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache, re
     return instance;
   }
   function read(instance, key) {
-    const endsAt = network.now() + random.below(pick([50, 500, 5_000]));
+    // A reader waits 5 s for another replica, and then races it.
+    const loadMs = random.below(pick([50, 500, replicas.isDistributed ? 9_000 : 5_000]));
+    const readAt = network.now();
     const load = (version = versions[key]) => {
+      const endsAt = (replicas.isDistributed ? network.now() : readAt) + loadMs;
       result.loads++;
       return new Promise(resolve => loads.add({ instance, endsAt, finish: () => resolve(version) }));
     };

@@ -6,13 +6,16 @@ import { createDeployment, waitUntilWhole } from '../../support/nodes/deployment
 
 const CURRENT = { ...mainExports, ...runtimeExports, ...cacheExports };
 
-/** The variable names the folder `dist/lib` of release 0.9.0, the last one without `distribute`. */
+/** The variable names the folder `dist/lib` of release 0.10.0, whose `distribute` has another format. */
 const folder = process.env.OLD_CACHE_RELEASE;
 const OLD = folder && {
   ...(await import(`${folder}/index.js`)),
   ...(await import(`${folder}/runtime/index.js`)),
   ...(await import(`${folder}/cache/index.js`)),
 };
+
+/** A class that the replicas list. */
+export class Row {}
 
 /** The instances of a workload, without `distribute`. */
 export class Replicas {
@@ -25,9 +28,13 @@ export class Replicas {
     return CURRENT;
   }
 
+  nextZone() {
+    return 'default';
+  }
+
   /** The options of the next instance of a deployment. */
   nextOptions() {
-    return this.isDistributed ? { service: 'shop', Node: this.nextRelease().GwyhNode } : {};
+    return this.isDistributed ? { service: 'shop', Node: this.nextRelease().GwyhNode, zone: this.nextZone() } : {};
   }
 
   isOld(node) {
@@ -54,7 +61,8 @@ export class Replicas {
 
 /**
  * Replicas of one service, whose caches and reads draw `distribute` at random. With an even seed, some reads have
- * `verify`. With every third seed, every third instance runs the old release.
+ * `verify`. With every third seed, every third instance runs the old release. With two seeds in five, they share across
+ * two zones.
  */
 export class DistributingReplicas extends Replicas {
   override readonly isDistributed = true;
@@ -62,6 +70,7 @@ export class DistributingReplicas extends Replicas {
   private readonly random;
   private readonly verifiedShare;
   private readonly hasOldMembers;
+  private readonly hasZones;
   private readonly caches = [];
   private started = 0;
 
@@ -70,6 +79,11 @@ export class DistributingReplicas extends Replicas {
     this.random = new SeededRandom(seed + 1_000_000);
     this.verifiedShare = seed % 2 === 0 ? 0.1 : 0;
     this.hasOldMembers = allowsOld && Boolean(OLD) && seed % 3 === 0;
+    this.hasZones = seed % 5 < 2;
+  }
+
+  override nextZone() {
+    return this.hasZones ? `zone-${this.started % 2}` : super.nextZone();
   }
 
   override nextRelease() {
@@ -78,9 +92,14 @@ export class DistributingReplicas extends Replicas {
   }
 
   override createCache(node, options) {
-    if (this.isOld(node)) return super.createCache(node, options);
     const { random, verifiedShare } = this;
-    const cache = super.createCache(node, { logger: { warn() {} }, distribute: random.unit() < 0.5, ...options });
+    const newOptions = this.isOld(node) ? {} : { distributeAcrossZones: this.hasZones, classes: [Row] };
+    const cache = super.createCache(node, {
+      logger: { warn() {} },
+      distribute: random.unit() < 0.5,
+      ...newOptions,
+      ...options,
+    });
     const wrap = cache.wrap.bind(cache);
     const draw = () => ({ distribute: random.unit() < 0.9, verify: random.unit() < verifiedShare ? 1 : 0 });
     cache.wrap = (key, loader, own) => wrap(key, loader, { ...draw(), ...own });
