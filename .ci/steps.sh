@@ -97,7 +97,7 @@ conclude() {
   return 1
 }
 
-# Takes the major versions of Node.js to install.
+# Takes the major versions of Node.js to install. Most steps run on the last one.
 install_programs() {
   apt-get update --quiet
   hash chromium nft ip 2> /dev/null || apt-get install --quiet --yes --no-install-recommends chromium nftables iproute2
