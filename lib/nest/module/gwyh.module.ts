@@ -21,6 +21,7 @@ import {
 } from '../options/gwyh.module-options.js';
 import { OWN, withProviders } from './gwyh.providers.js';
 import { GwyhServer } from '../server/gwyh.server.js';
+import { GwyhHookOrderModule } from './gwyh-hook-order.module.js';
 import { GwyhShutdownModule, LastShutdownHook } from './gwyh-shutdown.module.js';
 import { setHookOrder } from '../internals/container.js';
 import { onFailedShutdown } from '../internals/failed-shutdown.js';
@@ -77,7 +78,7 @@ const SHUT_DOWN =
  *
  * @publicApi
  */
-@Module({ imports: [GwyhShutdownModule] })
+@Module({ imports: [GwyhShutdownModule, GwyhHookOrderModule] })
 export class GwyhModule
   extends ConfigurableModuleClass
   implements OnApplicationBootstrap, OnModuleDestroy, BeforeApplicationShutdown, OnApplicationShutdown
@@ -99,7 +100,10 @@ export class GwyhModule
   ) {
     super();
     this.bootstrap = new ModuleBootstrap(moduleRef, server, settings, node);
-    this.bootstrap.deferHandlers(lastHook, instance => instance === lastHook || instance instanceof GwyhModule);
+    this.bootstrap.deferHandlers(
+      lastHook,
+      instance => instance === lastHook || instance instanceof GwyhModule || instance instanceof GwyhHookOrderModule,
+    );
     this[KILL_DEADLINE] = new KillDeadline(settings.gracePeriodMs, () => internalsOf(node).announceEnd());
     setHookOrder(moduleRef, 'stop-first');
     lastHook.add(() => this.leave());
@@ -142,6 +146,7 @@ export class GwyhModule
 
   /** Registers the handlers and starts the node. */
   async onApplicationBootstrap(): Promise<void> {
+    this.moduleRef.get(GwyhHookOrderModule, { strict: false }).expectBootstrapped(this.settings.logger);
     this.checkOtherImports();
     this.missedHooks.attach();
     await this.bootstrap.start(Boolean(this.adapterHost.httpAdapter));

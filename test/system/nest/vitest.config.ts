@@ -3,7 +3,7 @@ import { COMPILED_LIBRARY, configOf } from '../../vitest.config.js';
 /** Together, these use every file of lib/nest/internals. */
 const TESTS = [
   'test/unit/cache/{cache.decorators,handlers}.test.ts',
-  'test/unit/nest/module/{gwyh.module,missed-hooks,shutdown,startup}.test.ts',
+  'test/unit/nest/module/{gwyh.module,hook-order,missed-hooks,shutdown,startup}.test.ts',
   'test/unit/nest/options/standalone.test.ts',
   'test/unit/nest/server/{gwyh.server,handler-selection,warnings}.test.ts',
   'test/unit/nest/server/{errors,requests}/*.test.ts',
