@@ -147,7 +147,10 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     if (isEventHandler || this.servesRequests)
       this[WARNINGS].checkDefined(wanted, () => this.registration.nameOf(extras));
     const isWildcard = typeof pattern === 'string' && hasWildcards(pattern);
-    this[WARNINGS].checkPattern(pattern, !this.wildcards && (isEventHandler || this.servesRequests));
+    this[WARNINGS].checkPattern(pattern, {
+      isServed: isEventHandler || this.servesRequests,
+      wildcards: this.wildcards,
+    });
     if (!isEventHandler) {
       if (extras.concurrency !== undefined)
         this.logger.warn(

@@ -14,6 +14,8 @@ const UNDEFINED_FIX =
 export class HandlerWarnings {
   /** Patterns that look like wildcards while the option is off. */
   private readonly literalPatterns = new Set<string>();
+  /** Patterns such as `cache:*`, which Redis would match as globs. */
+  private readonly globPatterns = new Set<string>();
   /** Patterns that are regular expressions. Nest normalizes each to `{}`. */
   private readonly regExpPatterns = new Set<string>();
   /** Patterns of the event handlers that are in no group, and do not say so with `queue: false`. */
@@ -35,10 +37,11 @@ export class HandlerWarnings {
     if (/(?<![a-z])undefined(?![a-z])/.test(pattern)) this.incompletePatterns.add(pattern);
   }
 
-  /** @param isLiteral whether the handler is served, and without wildcards. */
-  checkPattern(pattern: unknown, isLiteral: boolean): void {
-    if (isLiteral && typeof pattern === 'string' && hasWildcards(pattern)) this.literalPatterns.add(pattern);
+  checkPattern(pattern: unknown, { isServed, wildcards }: { isServed: boolean; wildcards: boolean }): void {
     if (types.isRegExp(pattern)) this.regExpPatterns.add(String(pattern));
+    if (!isServed || typeof pattern !== 'string') return;
+    if (hasGlob(pattern, wildcards)) this.globPatterns.add(pattern);
+    else if (!wildcards && hasWildcards(pattern)) this.literalPatterns.add(pattern);
   }
 
   checkEventHandler(pattern: string, extras: Record<string, unknown>, isInGroup: boolean): void {
@@ -59,6 +62,12 @@ export class HandlerWarnings {
       yield (
         `These patterns are matched literally: ${[...this.literalPatterns].join(', ')}. Set "wildcards" to true to ` +
         'match "*" and ">" as NATS does.'
+      );
+    }
+    if (this.globPatterns.size > 0) {
+      yield (
+        `Gwyh does not match globs as Redis does, so it takes them literally in ${listPatterns([...this.globPatterns])}. ` +
+        'With "wildcards: true", a wildcard is a whole token between dots: emit "cache.user", and handle "cache.>".'
       );
     }
     if (this.regExpPatterns.size > 0) {
@@ -82,4 +91,10 @@ export class HandlerWarnings {
       );
     }
   }
+}
+
+/** `?` and `[ab]` also occur in ordinary names, so they count only if the application has asked for wildcards. */
+function hasGlob(pattern: string, wildcards: boolean): boolean {
+  const glob = wildcards ? /[*?]|\[[\w^-]+\]/ : /\*/;
+  return pattern.split('.').some(token => token !== '*' && glob.test(token));
 }

@@ -47,5 +47,6 @@ it("the migration page's module starts an application with feature modules and a
   const { named, decorated } = cluster.apps[0].get(Orders);
   for (const client of [named, decorated]) {
     expect(await lastValueFrom(client.send('orders.create', 'raw'))).toBe('validated');
+    expect(await lastValueFrom(client.send('orders.create', new Date(0)))).toBe('1970-01-01T00:00:00.000Z');
   }
 });

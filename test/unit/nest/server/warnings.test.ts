@@ -224,3 +224,14 @@ describe('an unknown Nest', () => {
     expect(() => setHookOrder(moduleRef, 'stop-first')).toThrow(`${part} is not as expected`);
   });
 });
+
+it.each([
+  [true, ['cache:*', 'user*.>', 'h?llo', 'h[ae]llo']],
+  [false, ['cache:*', 'user*.>']],
+])('with wildcards: %s, a warning names the globs %j', async (wildcards, globs) => {
+  const patterns = ['cache:*', 'user*.>', 'h?llo', 'h[ae]llo', 'cache.*', 'cache:user', { cmd: '*' }];
+  const controllers = patterns.map(pattern => handler(EventPattern(pattern), () => {}));
+  const { logger } = await start({ wildcards }, { controllers });
+  const warnings = logger.of('warn').filter(line => line.includes('globs'));
+  expect(warnings).toEqual([expect.stringContaining(`literally in ${globs.join(', ')}. `)]);
+});
