@@ -205,9 +205,9 @@ export class GwyhModule
     const client: Partial<GwyhClientProxy> = this.client;
     await client.settled?.(this.settings.gracePeriodMs);
     await client.close?.();
-    this[KILL_DEADLINE].stop();
     internalsOf(this.node).closedMessage = SHUT_DOWN;
     await this.node.close();
+    this[KILL_DEADLINE].stop();
     // Closing the node fails the emits that are still queued.
     client.flushWarnings?.();
     await this.bootstrap.undelivered.finish();

@@ -106,7 +106,8 @@ export class OwnInternals implements NodeInternals {
   }
 
   announceEnd(): void {
-    this.#host.running()?.messaging.announceEnd();
+    // `close()` itself can take seconds.
+    this.#host.started()?.messaging.announceEnd();
   }
 
   async endGracePeriod(): Promise<void> {

@@ -52,6 +52,19 @@ describe('an instance that is killed within 10 s of its signal', () => {
     },
   );
 
+  it('has left, although its node still waits for a reply after the last hook', async () => {
+    const lab = await Workers.start(2, {}, withHooks({ onApplicationShutdown: () => lab.cluster.sleep(7_000) }));
+    const departures = recordDepartures(lab.all[0]);
+    lab.all[0].node.serve('slow', forever);
+    await lab.pass(1_000);
+    lab.shop.node.request('slow', new Uint8Array()).catch(() => {});
+    void lab.shop.app.close();
+    await lab.pass(9_500);
+    lab.crash(lab.shop);
+    await lab.pass(40_000);
+    expect(departures).toEqual(['left']);
+  });
+
   it('has left, and its running job is reported', async () => {
     const lab = await Workers.start(1);
     await startApp(lab.cluster, 'bystander');
