@@ -13,7 +13,7 @@ import { Home } from './home.js';
 import { Homes } from './homes.js';
 import { instantOf } from './instant.js';
 import { Replicas } from './replicas.js';
-import { UnsharedLog } from './unshared-log.js';
+import { UnsharedLog, type UnsharedReason } from './unshared-log.js';
 import { Validity } from './validity.js';
 
 /** A larger value could take longer to arrive than a reader waits for its home. */
@@ -28,7 +28,7 @@ export class Distribution implements FetchParts {
   readonly maxOfferBytes: number;
   readonly validity: Validity;
   readonly unshared: UnsharedLog;
-  readonly localIds: LRUCache<string, true>;
+  readonly localIds: LRUCache<string, UnsharedReason>;
   readonly home: Home;
   private readonly replicas: Replicas;
   private readonly stopServing: (() => void) | undefined;
@@ -79,6 +79,8 @@ export class Distribution implements FetchParts {
    */
   isTooOldToShare({ bases }: Entry, read: Read, scope: Scope): boolean {
     if (!scope.dependencies?.isForReplicas || !read.settings.distribute || bases === undefined) return false;
+    // The last such load has failed, or has not helped.
+    if (this.localIds.has(read.id)) return false;
     return this.validity.wouldRefuse(bases, instantOf(this.cache.node));
   }
 

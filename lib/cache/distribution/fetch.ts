@@ -39,7 +39,7 @@ export interface FetchParts {
   readonly validity: Validity;
   readonly unshared: UnsharedLog;
   /** The keys whose last load gave nothing to share. Waiting for another replica's load would only delay them. */
-  readonly localIds: LRUCache<string, true>;
+  readonly localIds: LRUCache<string, UnsharedReason>;
 }
 
 /** One miss with `distribute`: asks the key's home, and offers it the value if this replica has had to load. */
@@ -62,8 +62,10 @@ export class Fetch {
     this.earliestStart = parts.validity.earliestStart([keyTag(read.id), ...read.tags], this.miss);
   }
 
-  get hasLease(): boolean {
-    return this.lease !== undefined;
+  /** Whether the value of the reader's own loader is likely to travel, now or after its next load. */
+  get mayOffer(): boolean {
+    const lastReason = this.parts.localIds.get(this.read.id);
+    return this.loadStart !== undefined && lastReason !== 'size' && lastReason !== 'class';
   }
 
   /** Resolves with undefined if the caller must run its loader. */
@@ -120,7 +122,7 @@ export class Fetch {
     if (this.loadStart === undefined) return;
     this.loadStart = undefined;
     this.lease?.end();
-    this.parts.localIds.set(this.read.id, true);
+    this.parts.localIds.set(this.read.id, reason);
     this.parts.unshared.record(reason, this.read, obstacle);
   }
 

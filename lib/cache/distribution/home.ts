@@ -63,7 +63,8 @@ export class Home {
     if (named !== undefined && message.type === 'offer') {
       const value = { start: named.start, header: message.header, body };
       this.values.set(message.id, value, named.since, request.payload.length);
-      answerWaiters(lease, value);
+      // If the waiters refused a slow load's value, they would also replace the newer lease.
+      if (named === lease || this.values.get(message.id) === value) answerWaiters(lease, value);
     }
     if (named !== lease) return;
     if (message.type === 'release') answerWaiters(lease, undefined);

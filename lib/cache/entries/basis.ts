@@ -1,6 +1,6 @@
 /** One load that a value was built from. The value holds all that was invalidated of these tags before the load began. */
 export interface Basis {
-  /** The load's own tags, and the one that stands for its key. */
+  /** The tag that stands for the load's key, and then its own tags. */
   readonly tags: readonly string[];
   /** On the node's clock. */
   readonly startedAt: number;
@@ -21,4 +21,10 @@ export function inheritedBy(outer: Basis, inner: Basis): Basis {
     handlerStartedAt: Math.min(inner.handlerStartedAt, outer.handlerStartedAt),
     sourceLagMs: Math.max(inner.sourceLagMs, outer.sourceLagMs),
   };
+}
+
+/** Stands for two loads of one key, or for one that was reached by two paths. */
+export function mergeBases(a: Basis, b: Basis): Basis {
+  const tags = a.tags === b.tags ? a.tags : [...new Set([...a.tags, ...b.tags])];
+  return { ...inheritedBy(a, b), tags, startedAt: Math.min(a.startedAt, b.startedAt) };
 }

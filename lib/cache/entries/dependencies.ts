@@ -1,6 +1,6 @@
 import type { Invalidation } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
-import type { Basis } from './basis.js';
+import { type Basis, mergeBases } from './basis.js';
 import type { LoadOutcome } from './outcome.js';
 
 /** No id begins with this character. */
@@ -47,9 +47,9 @@ export class Dependencies {
   recheckAt = Infinity;
   /** When the load of the oldest value began, on the node's clock. */
   oldestAt = Infinity;
-  /** The loads that the values were built from. Undefined without `distribute`, and once one of them is not known. */
-  bases: Set<Basis> | undefined;
-  /** Whether the other replicas wait for the loader's value. */
+  /** The loads that the values were built from, by key. Undefined without `distribute`, and once one is not known. */
+  bases: Map<string, Basis> | undefined;
+  /** Whether the loader's value, or one that is built from it, is meant for the other replicas. */
   isForReplicas = false;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
 
@@ -70,8 +70,12 @@ export class Dependencies {
     this.trustedUntil = Math.min(this.trustedUntil, trustedUntil);
     this.recheckAt = Math.min(this.recheckAt, recheckAt);
     this.oldestAt = Math.min(this.oldestAt, since.at);
-    for (const basis of bases ?? []) this.bases?.add(basis);
-    if (bases === undefined || (this.bases?.size ?? 0) > MAX_TAGS) this.bases = undefined;
+    if (bases === undefined) this.bases = undefined;
+    for (const basis of bases ?? []) {
+      const key = basis.tags[0]!;
+      const known = this.bases?.get(key);
+      this.bases?.set(key, known === undefined ? basis : mergeBases(known, basis));
+    }
   }
 
   /** A socket or timer that the loader has created keeps this object, so it must not stay large. */

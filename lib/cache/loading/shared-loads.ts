@@ -74,14 +74,18 @@ export class SharedLoads {
     });
   }
 
-  /** Returns the entry whose recheck has failed, if `staleMs` allows that. From then on it is refreshed like any stale one. */
+  /**
+   * Returns the entry instead of the error if it was only reloaded for the other replicas. The same holds after a failed
+   * recheck if `staleMs` allows that, and from then on the entry is refreshed like any stale one.
+   */
   async fallBack(entry: Entry, read: Read, failure: LoadOutcome): Promise<LoadOutcome> {
-    if (entry.staleMs === 0 || isAbortError(failure.value)) return failure;
+    if (isAbortError(failure.value) || !this.entries.isUsableAfterFailure(entry)) return failure;
     const { client } = this.parts;
     await client.whenInputHandled();
     client.flushIfThawed();
     const isHeld = this.entries.unlessHidden(this.entries.table.peek(read.slot)) === entry;
-    if (!isHeld || performance.now() < entry.recheckAt || !this.entries.isUsableAfterFailure(entry)) return failure;
+    if (!isHeld || !this.entries.isUsableAfterFailure(entry)) return failure;
+    if (performance.now() < entry.recheckAt) return entry;
     if (!entry.hasFailedRecheck) this.recordFailure(entry, read, failure.value);
     entry.hasFailedRecheck = true;
     return entry;

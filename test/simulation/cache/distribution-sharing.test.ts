@@ -150,3 +150,55 @@ describe('a page that is built from cached rows', () => {
     expect(await cluster.outcome(caches[1].wrap('page', () => 'own'))).toHaveLength(6_000);
   });
 });
+
+/** The first replica has loaded `rate` so soon after its invalidation that the others would refuse it by now. */
+async function startWithOldRate(options = {}) {
+  const fleet = await startFleet({ ttlMs: Infinity });
+  const [cache] = fleet.caches;
+  await cache.invalidate('rate');
+  await fleet.cluster.network.run(20);
+  await fleet.cluster.outcome(cache.wrap('rate', () => 19, options));
+  await fleet.cluster.pass(60_000);
+  const read = (key, loader) => fleet.cluster.outcome(cache.wrap(key, loader));
+  return { ...fleet, cache, read };
+}
+
+describe('an inner entry that is too old to share', () => {
+  it('is still served if its source is down, which is asked once', async () => {
+    const { cache, read } = await startWithOldRate();
+    let loads = 0;
+    for (const key of KEYS) expect(await read(key, () => cache.wrap('rate', () => Promise.reject(++loads)))).toBe(19);
+    expect(loads).toBe(1);
+  });
+
+  it('does not make each page reload the entry in between', async () => {
+    const { cache, read } = await startWithOldRate({ distribute: false });
+    let loads = 0;
+    const loadList = () => cache.wrap('rate', () => 19, { distribute: false }).finally(() => loads++);
+    for (const key of KEYS) await read(key, () => cache.wrap('list', loadList));
+    expect(loads).toBe(1);
+  });
+
+  it('does not keep a page local after one failed load', async () => {
+    const { cluster, cache, caches, read } = await startWithOldRate();
+    const build = () => cache.wrap('rate', () => 19);
+    await read('page', () => Promise.reject(new Error('down')));
+    await read('page', build);
+    await cache.invalidate('page');
+    await cluster.pass(100);
+    await read('page', build);
+    expect(await cluster.outcome(caches[1].wrap('page', () => 'own'))).toBe(19);
+  });
+});
+
+it('a load that a page reaches by many paths travels once', async () => {
+  const { cluster, caches } = await startFleet();
+  const readAll = (prefix, loader) =>
+    Promise.all(KEYS.map(key => caches[0].wrap(`${prefix} ${key}`, loader))).then(() => 1);
+  await cluster.outcome(caches[0].wrap('page', () => readAll('product', () => readAll('setting', () => 1))));
+  await cluster.pass(100);
+  const totalBytes = () => cluster.nodes.reduce((sum, node) => sum + node.metrics().bytesSent, 0);
+  const before = totalBytes();
+  for (const cache of caches) expect(await cluster.outcome(cache.wrap('page', () => 'own'))).toBe(1);
+  expect(totalBytes() - before).toBeLessThan(6_000);
+});
