@@ -92,12 +92,16 @@ spec:
           volumeMounts:
             # Do not use subPath: such a mount is never updated.
             - { name: keys, mountPath: /etc/gwyh, readOnly: true }
+          lifecycle:
+            # Keeps serving until the proxies have dropped this pod. Use the same pause in all Deployments.
+            preStop:
+              sleep: { seconds: 5 }
           startupProbe:
             httpGet: { path: /health, port: http }
             periodSeconds: 2
             failureThreshold: 30
           readinessProbe:
-            httpGet: { path: /health, port: http }
+            httpGet: { path: /health/ready, port: http }
             periodSeconds: 5
           livenessProbe:
             httpGet: { path: /health, port: http }
@@ -146,12 +150,16 @@ spec:
           volumeMounts:
             # Do not use subPath: such a mount is never updated.
             - { name: keys, mountPath: /etc/gwyh, readOnly: true }
+          lifecycle:
+            # Keeps serving until the proxies have dropped this pod. Use the same pause in all Deployments.
+            preStop:
+              sleep: { seconds: 5 }
           startupProbe:
             httpGet: { path: /health, port: http }
             periodSeconds: 2
             failureThreshold: 30
           readinessProbe:
-            httpGet: { path: /health, port: http }
+            httpGet: { path: /health/ready, port: http }
             periodSeconds: 5
           livenessProbe:
             httpGet: { path: /health, port: http }
@@ -200,12 +208,16 @@ spec:
           volumeMounts:
             # Do not use subPath: such a mount is never updated.
             - { name: keys, mountPath: /etc/gwyh, readOnly: true }
+          lifecycle:
+            # Keeps serving until the proxies have dropped this pod. Use the same pause in all Deployments.
+            preStop:
+              sleep: { seconds: 5 }
           startupProbe:
             httpGet: { path: /health, port: http }
             periodSeconds: 2
             failureThreshold: 30
           readinessProbe:
-            httpGet: { path: /health, port: http }
+            httpGet: { path: /health/ready, port: http }
             periodSeconds: 5
           livenessProbe:
             httpGet: { path: /health, port: http }

@@ -113,3 +113,22 @@ it('kubernetes.yaml keeps the datagrams of other pods out', () => {
   const { members, passes } = readKubernetes(read('kubernetes.yaml'));
   expect(members.map(pod => passes({ labels: {} }, pod, DEFAULT_PORT))).toEqual([false, false, false]);
 });
+
+describe('all Deployments of kubernetes.yaml', () => {
+  const containers = parseAllDocuments(read('kubernetes.yaml'))
+    .map(document => document.toJS())
+    .filter(({ kind }) => kind === 'Deployment')
+    .map(({ spec }) => spec.template.spec.containers[0]);
+
+  it('pause for 5 s before they stop', () => {
+    expect(containers.map(({ lifecycle }) => lifecycle.preStop.sleep.seconds)).toEqual([5, 5, 5]);
+  });
+
+  it.each([
+    ['startupProbe', '/health'],
+    ['readinessProbe', '/health/ready'],
+    ['livenessProbe', '/health'],
+  ])('send their %s to %s', (probe, path) => {
+    expect(containers.map(container => container[probe].httpGet.path)).toEqual([path, path, path]);
+  });
+});
