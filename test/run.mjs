@@ -27,6 +27,7 @@ const SCRIPTS = {
     orm: [npm('build'), node('test/system/orm/main.mjs')],
     tools: [npm('build'), vitest('--project', 'tools', '--project', 'release/tools')],
     operations: [npm('build'), ['test/release/operations/run.sh']],
+    kubernetes: [npm('build'), ['test/release/kubernetes/run.sh']],
     platforms: [npm('build'), ['test/release/platforms/run.sh']],
     cluster: [npm('build'), tsc('test/programs/cluster'), node('dist/cluster/test/programs/cluster/main.js')],
     load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
