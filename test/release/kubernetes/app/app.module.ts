@@ -22,7 +22,14 @@ setInterval(() => {}, 60_000);
 @Module({
   imports: [
     GwyhModule.forRoot({ requests: true, expectedGroups: { billing: ['invoice.due'] } }),
-    GwyhCacheModule.forRoot({ ttlMs: '5m', commitLagMs: '16s', verify: 0.01, partitionTtlMs: '10s', distribute: true }),
+    GwyhCacheModule.forRoot({
+      ttlMs: '5m',
+      commitLagMs: '16s',
+      verify: 0.01,
+      partitionTtlMs: '10s',
+      distribute: true,
+      distributeAcrossZones: true,
+    }),
   ],
   controllers: [HealthController, MetricsController, SERVICES[process.env.GWYH_SERVICE!]],
   providers: [LossesService, PricesService],
