@@ -199,11 +199,21 @@ const rightAtReply = (form, path, rollBack) => ({
   },
 });
 
+const rightAfterOwnEnd = rollBack => ({
+  title: `a handler that reads before and after its ${rollBack ? 'rollback' : 'commit'} gets the committed row`,
+  needsOption: true,
+  async run({ a, sql }) {
+    const balances = await a.call('unfollowed/read-twice', await createAccount(sql), 5, rollBack);
+    assert.deepEqual(balances, rollBack ? [105, 100] : [100, 105]);
+  },
+});
+
 /** Transactions that the cache does not follow. */
 export const UNFOLLOWED = [
   ...[false, true].flatMap(rollBack => [
     rightAtReply('a helper', 'unfollowed/helper', rollBack),
     rightAtReply('an interceptor', 'unfollowed/interceptor', rollBack),
+    rightAfterOwnEnd(rollBack),
   ]),
   {
     title: 'a job: committed values are served within seconds of a commit or a rollback',
@@ -269,7 +279,7 @@ export const MIKRO_ORM = [
   },
 ];
 
-export const GUIDE = [
+const PRODUCTS = [
   {
     title: 'all instances serve what one has created, updated or removed',
     async run({ instances, a, b }) {
@@ -293,8 +303,25 @@ export const GUIDE = [
   },
 ];
 
+export const GUIDE = [
+  ...PRODUCTS,
+  {
+    title: '100 transactions on a pool of ten load a rate on their own connections',
+    async run({ a }) {
+      assert.deepEqual(await a.call('bursts/placeOrders', 100, 'CL'), Array(100).fill(19));
+    },
+  },
+  {
+    title: 'with verify: 0.01, 100 transactions read a cached rate whose loader needs the pool',
+    async run({ a }) {
+      await a.call('bursts/findPercent', 'CL');
+      assert.deepEqual(await a.call('bursts/readThroughPool', 100, 'CL'), Array(100).fill(19));
+    },
+  },
+];
+
 export const DISTRIBUTE = [
-  ...GUIDE,
+  ...PRODUCTS,
   {
     title: 'one instance loads a product for all, and each hides its excluded field',
     async run({ instances, sql }) {

@@ -1,8 +1,11 @@
-DROP TABLE IF EXISTS account, note, product;
+DROP TABLE IF EXISTS account, note, product, rate, "order";
 DROP ROLE IF EXISTS application;
 
 CREATE TABLE account (id serial PRIMARY KEY, balance integer NOT NULL);
 CREATE TABLE product (id serial PRIMARY KEY, name text NOT NULL, cost integer);
+CREATE TABLE rate (country text PRIMARY KEY, percent integer NOT NULL);
+INSERT INTO rate VALUES ('CL', 19);
+CREATE TABLE "order" (id serial PRIMARY KEY, "taxPercent" integer NOT NULL);
 CREATE TABLE note (tenant text NOT NULL);
 INSERT INTO note VALUES ('a'), ('b'), ('c');
 ALTER TABLE note ENABLE ROW LEVEL SECURITY;
@@ -10,4 +13,5 @@ CREATE POLICY own_notes ON note USING (tenant = current_setting('app.tenant', tr
 
 -- Row-level security does not apply to the owner.
 CREATE ROLE application LOGIN;
-GRANT ALL ON account, note, product, product_id_seq TO application;
+GRANT ALL ON ALL TABLES IN SCHEMA public TO application;
+GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO application;

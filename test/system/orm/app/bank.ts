@@ -3,15 +3,9 @@ import type { AbstractHttpAdapter } from '@nestjs/core';
 import { GwyhModule } from 'nestjs-gwyh';
 import { GwyhCacheModule } from 'nestjs-gwyh/cache';
 import { AccountsService } from './accounts';
-import { Database, type UnfollowedDatabase } from './database';
+import { Database, ignoreRollback, Rollback, type UnfollowedDatabase } from './database';
 import { Probe, serve } from './serve';
 import { TransactionHelper, UnfollowedController } from './unfollowed';
-
-class Rollback extends Error {}
-
-export function ignoreRollback(error: unknown) {
-  if (!(error instanceof Rollback)) throw error;
-}
 
 interface Plan {
   /** What a savepoint deposits, and whether it is rolled back. */

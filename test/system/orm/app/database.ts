@@ -7,6 +7,12 @@ export type Work<Tx> = (tx?: Tx) => Promise<unknown>;
 
 export const POOL_SIZE = Number(process.env.POOL_SIZE);
 
+export class Rollback extends Error {}
+
+export function ignoreRollback(error: unknown) {
+  if (!(error instanceof Rollback)) throw error;
+}
+
 /** What the services need of an ORM. `tx` is undefined outside a transaction, and where the ORM finds it by itself. */
 export abstract class Database<Tx = unknown> {
   /** The ways to run a transaction, by name. */

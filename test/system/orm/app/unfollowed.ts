@@ -14,7 +14,7 @@ import {
 } from '@nestjs/common';
 import { defer, lastValueFrom } from 'rxjs';
 import { AccountsService } from './accounts';
-import { Database, type UnfollowedDatabase, type Work } from './database';
+import { type Account, Database, ignoreRollback, Rollback, type UnfollowedDatabase, type Work } from './database';
 import { Probe } from './serve';
 
 type Deposit = [id: number, amount: number, rollBack: boolean];
@@ -54,12 +54,12 @@ class TransactionInterceptor implements NestInterceptor {
   }
 }
 
-/** Each route replies with the balance that its transaction saw after the deposit. */
 @Controller('unfollowed')
 export class UnfollowedController {
   constructor(
     private readonly helper: TransactionHelper,
     private readonly accounts: AccountsService,
+    @Inject(Database) private readonly database: UnfollowedDatabase,
   ) {}
 
   @Post('helper')
@@ -78,6 +78,22 @@ export class UnfollowedController {
     return outsideHandlers(() => this.withHelper(deposit));
   }
 
+  /** Replies with the balances before and after the transaction's end. */
+  @Post('read-twice')
+  async readTwice(@Body() [id, amount, rollBack]: Deposit) {
+    let before: Account | null | undefined;
+    const work = async (tx: unknown) => {
+      await this.accounts.deposit(id, amount, tx);
+      // Takes the connection whose row is about to become wrong.
+      before = await this.accounts.findOne(id, rollBack ? tx : undefined);
+      if (rollBack) throw new Rollback();
+    };
+    await this.database.unfollowed(work).catch(ignoreRollback);
+    const after = await this.accounts.findOne(id);
+    return { result: [before?.balance, after?.balance] };
+  }
+
+  /** Replies with the balance that the transaction saw after the deposit. */
   private async deposit(id: number, amount: number, tx: unknown) {
     await this.accounts.deposit(id, amount, tx);
     return { result: await this.accounts.balance(id, tx) };

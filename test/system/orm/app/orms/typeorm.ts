@@ -5,8 +5,8 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { ClsModule } from 'nestjs-cls';
 import { GwyhCache } from 'nestjs-gwyh/cache';
 import { DataSource, EntityManager } from 'typeorm';
-import { ignoreRollback, serveBank } from '../bank';
-import type { Database, UnfollowedDatabase, Work } from '../database';
+import { serveBank } from '../bank';
+import { type Database, ignoreRollback, type UnfollowedDatabase, type Work } from '../database';
 import { Account, OPTIONS } from './typeorm-options';
 import { AccountSubscriber } from './typeorm-subscriber';
 
