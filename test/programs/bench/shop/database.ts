@@ -37,8 +37,12 @@ export class Database {
 
   /** Raises the price of the first offer, and returns the new one. */
   raisePrice(product: number): Promise<number> {
+    return this.transaction(client => this.raisePriceOn(client, product));
+  }
+
+  async raisePriceOn(client: PoolClient, product: number): Promise<number> {
     const sql = 'UPDATE offers SET cents = cents + 1 WHERE product = $1 AND id = 1 RETURNING cents';
-    return this.transaction(async client => (await client.query(sql, [product])).rows[0].cents);
+    return (await client.query(sql, [product])).rows[0].cents;
   }
 
   /** The method that the cache's option `transactions` follows. */

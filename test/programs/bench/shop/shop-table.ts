@@ -23,6 +23,7 @@ export const SHOP_TITLES: Record<Contender, string> = {
   transactions: 'gwyh with transactions',
   distributeOnly: 'gwyh with distribute',
   distribute: 'gwyh with transactions and distribute',
+  followed: 'gwyh with both, invalidating inside the transaction',
 };
 
 export const SHOP_COLUMNS = ['CPU per request, µs', 'p50, ms', 'p99, ms', 'Loads per 1,000 requests', 'Stale reads'];

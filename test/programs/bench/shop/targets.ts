@@ -15,5 +15,11 @@ export function judge({ runs }: ShopResult): Verdict[] {
         ...medianAtMost(row, 'p50', ratiosOf(runs, 'redis', 'p50Ms', own), 1),
       ];
     }),
+    ...medianAtMost(
+      `${SHOP_TITLES.followed} / cache-manager`,
+      'loads',
+      ratiosOf(runs, 'redis', 'loadsPerThousand', 'followed'),
+      1.15,
+    ),
   ];
 }
