@@ -15,6 +15,12 @@ export async function until(condition) {
   }
 }
 
+export const callAll = (instances, ...call) => Promise.all(instances.map(each => each.call(...call)));
+
+export async function countAll(instances, name) {
+  return (await callAll(instances, 'probe/state')).reduce((sum, state) => sum + state[name], 0);
+}
+
 /** One process of the application. */
 class Instance {
   /** Its warnings and errors. */
@@ -30,15 +36,20 @@ class Instance {
   }
 
   async call(path, ...args) {
+    return JSON.parse(await this.reply(path, ...args)).result;
+  }
+
+  /** Returns the body as it was sent. */
+  async reply(path, ...args) {
     const response = await fetch(`${this.url}/${path}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(args),
       signal: AbortSignal.timeout(PATIENCE_MS),
     });
-    const { result, message } = await response.json();
-    if (!response.ok) throw new Error(`${path} failed: ${message}`);
-    return result;
+    const body = await response.text();
+    if (!response.ok) throw new Error(`${path} failed: ${JSON.parse(body).message}`);
+    return body;
   }
 
   async count(name) {

@@ -1,4 +1,4 @@
-// Runs a Nest application with the packed package, a real ORM and PostgreSQL. See docs/contributing.md.
+// Runs a Nest application with the packed package, a real ORM and its database. See docs/contributing.md.
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util';
 import { killAll, pack } from '../../support/package-commands.mjs';
 import { installProject } from './installation.mjs';
 import { startInstances } from './instances.mjs';
+import { startMongoDb } from './mongodb.mjs';
 import { startPostgres } from './postgres.mjs';
 import { PROJECTS } from './projects.mjs';
 import { checkUnitTests } from './unit-tests.mjs';
@@ -52,24 +53,32 @@ async function checkProject(directory, project) {
   // An older release lacks some of the types.
   await installProject(directory, project, { tarball, noCheck: values.tarball !== undefined });
   if (project.apps === undefined) return checkUnitTests(directory);
-  const { Client } = createRequire(join(directory, 'package.json'))('pg');
-  const client = new Client({ host: postgres.host, port: 5432, user: 'postgres', database: 'postgres' });
-  await client.connect();
-  const sql = async text => (await client.query(text)).rows;
-  try {
-    for (const [name, scenarios] of Object.entries(project.apps)) {
-      console.log(` ${name}.ts`);
-      await sql(readFileSync(join(import.meta.dirname, 'schema.sql'), 'utf8'));
-      await checkApp(join(directory, `dist/orms/${name}.js`), scenarios, sql);
-    }
-  } finally {
-    await client.end();
+  const require = createRequire(join(directory, 'package.json'));
+  const openDatabase = 'mongoose' in project.packages ? openMongoDb : openPostgres;
+  for (const [name, scenarios] of Object.entries(project.apps)) {
+    console.log(` ${name}.ts`);
+    const database = await openDatabase(require);
+    await checkApp(join(directory, `dist/orms/${name}.js`), scenarios, database).finally(database.close);
   }
 }
 
-async function checkApp(main, scenarios, sql) {
-  const env = { PGHOST: postgres.host, PGUSER: 'application', PGDATABASE: 'postgres', WITHOUT_OPTION: withoutOption };
-  const instances = await startInstances(main, env);
+async function openPostgres(require) {
+  const { Client } = require('pg');
+  const client = new Client({ host: postgres.host, port: 5432, user: 'postgres', database: 'postgres' });
+  await client.connect();
+  const sql = async text => (await client.query(text)).rows;
+  await sql(readFileSync(join(import.meta.dirname, 'schema.sql'), 'utf8'));
+  const env = { PGHOST: postgres.host, PGUSER: 'application', PGDATABASE: 'postgres' };
+  return { env, sql, close: () => client.end() };
+}
+
+async function openMongoDb(require) {
+  const { url, stop } = await startMongoDb(join(temporary, 'mongodb'), require('mongoose').mongo);
+  return { env: { DATABASE_URL: url }, close: stop };
+}
+
+async function checkApp(main, scenarios, { env, sql }) {
+  const instances = await startInstances(main, { ...env, WITHOUT_OPTION: withoutOption });
   const [a, b] = instances;
   try {
     const context = { instances, a, b, sql };

@@ -1,4 +1,5 @@
-import { BANK, DISTRIBUTE, GUIDE, MIKRO_ORM, TYPEORM_BANK, UNFOLLOWED } from './scenarios.mjs';
+import { BOOKS, MONGOOSE_BOOKS, TAGGED_BOOKS } from './book-scenarios.mjs';
+import { BANK, GUIDE, MIKRO_ORM, REVIVE, TYPEORM_BANK, UNFOLLOWED } from './scenarios.mjs';
 
 const NEST = {
   '@nestjs/common': '11.2.14',
@@ -17,9 +18,12 @@ const NEST_12 = {
   '@nestjs/microservices': '12.6.3',
   '@nestjs/platform-express': '12.6.3',
 };
+const LODASH = { '@types/lodash': '4.17.28', lodash: '4.18.1' };
 const TYPEORM = {
+  ...LODASH,
   '@nestjs-cls/transactional': '3.3.0',
   '@nestjs-cls/transactional-adapter-typeorm': '1.4.1',
+  'class-transformer': '0.5.1',
   'nestjs-cls': '6.3.1',
 };
 const mikroOrm = (version, nestVersion) => ({
@@ -29,6 +33,8 @@ const mikroOrm = (version, nestVersion) => ({
   '@mikro-orm/postgresql': version,
 });
 
+const TYPEORM_APPS = { typeorm: TYPEORM_BANK, guide: GUIDE, 'typeorm-books': [...TAGGED_BOOKS, ...REVIVE] };
+
 /** What is installed together. `apps` has the scenarios for each main file in app/orms. */
 export const PROJECTS = {
   typeorm: {
@@ -36,25 +42,31 @@ export const PROJECTS = {
       ...NEST_12,
       ...TYPEORM,
       '@nestjs/typeorm': '12.0.3',
-      'class-transformer': '0.5.1',
       typeorm: '0.3.31',
       'typeorm-transactional': '0.5.0',
     },
-    apps: { typeorm: TYPEORM_BANK, 'typeorm-transactional': BANK, guide: GUIDE, distribute: DISTRIBUTE },
+    apps: { ...TYPEORM_APPS, 'typeorm-transactional': BANK },
   },
   'typeorm-1': {
     packages: { ...NEST, ...TYPEORM, '@nestjs/typeorm': '11.0.3', typeorm: '1.1.4' },
-    apps: { typeorm: TYPEORM_BANK, guide: GUIDE },
+    apps: TYPEORM_APPS,
   },
-  drizzle: { packages: { ...NEST, 'drizzle-orm': '0.45.4' }, apps: { drizzle: BANK } },
-  'mikro-orm-6': { packages: mikroOrm('6.6.17', '6.1.2'), apps: { 'mikro-orm-6': MIKRO_ORM } },
+  drizzle: { packages: { ...NEST, 'drizzle-orm': '0.45.4' }, apps: { drizzle: BANK, 'drizzle-books': BOOKS } },
+  'mikro-orm-6': {
+    packages: mikroOrm('6.6.17', '6.1.2'),
+    apps: { 'mikro-orm-6': MIKRO_ORM, 'mikro-orm-books': BOOKS },
+  },
   'mikro-orm-7': {
     packages: { ...mikroOrm('7.2.16', '7.1.0'), '@mikro-orm/decorators': '7.2.16' },
-    apps: { 'mikro-orm-7': MIKRO_ORM },
+    apps: { 'mikro-orm-7': MIKRO_ORM, 'mikro-orm-books': BOOKS },
   },
   prisma: {
-    packages: { ...NEST, '@prisma/adapter-pg': '7.10.1', '@prisma/client': '7.10.1', prisma: '7.10.1' },
-    apps: { prisma: BANK, 'prisma-extended': BANK },
+    packages: { ...NEST, ...LODASH, '@prisma/adapter-pg': '7.10.1', '@prisma/client': '7.10.1', prisma: '7.10.1' },
+    apps: { prisma: BANK, 'prisma-extended': BANK, 'prisma-books': TAGGED_BOOKS },
+  },
+  mongoose: {
+    packages: { ...NEST_12, ...LODASH, '@nestjs/mongoose': '12.0.1', mongoose: '9.14.2' },
+    apps: { 'mongoose-books': MONGOOSE_BOOKS },
   },
   'kysely-and-pg': {
     packages: { ...NEST_12, '@nestjs/platform-fastify': '12.6.3', '@types/pg': '8.23.1', kysely: '0.29.10' },

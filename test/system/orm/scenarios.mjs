@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { POOL_SIZE, until } from './instances.mjs';
+import { callAll, countAll, POOL_SIZE, until } from './instances.mjs';
 
 /** Three times as many as the three instances have connections. */
 const CLIENTS = 9 * POOL_SIZE;
 
 const times = (length, create) => Array.from({ length }, (_, index) => create(index));
-const callAll = (instances, ...call) => Promise.all(instances.map(each => each.call(...call)));
 
 async function createAccount(sql) {
   return (await sql('INSERT INTO account (balance) VALUES (100) RETURNING id'))[0].id;
@@ -320,20 +319,18 @@ export const GUIDE = [
   },
 ];
 
-export const DISTRIBUTE = [
+export const REVIVE = [
   ...PRODUCTS,
   {
-    title: 'one instance loads a product for all, and each hides its excluded field',
+    title: 'with revive, one instance loads a product for all, and each hides its excluded field',
     async run({ instances, sql }) {
-      const countLoads = async () =>
-        (await callAll(instances, 'probe/state')).reduce((sum, { loads }) => sum + loads, 0);
       // On a busy machine, a home may answer too late.
       await until(async () => {
         const [{ id }] = await sql(`INSERT INTO product (name, cost) VALUES ('Cocoa', 7) RETURNING id`);
-        const before = await countLoads();
+        const before = await countAll(instances, 'loads');
         await assertServed(instances, ['products/findOne', id], { id, name: 'Cocoa' });
         await assertServed(instances, ['products/findCost', id], 7);
-        return (await countLoads()) === before + 1;
+        return (await countAll(instances, 'loads')) === before + 1;
       });
     },
   },

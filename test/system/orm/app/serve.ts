@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   Body,
   Controller,
@@ -12,6 +13,9 @@ import { type AbstractHttpAdapter, ModuleRef, NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
 import { GwyhNode } from 'nestjs-gwyh';
 import { GwyhCache } from 'nestjs-gwyh/cache';
+
+/** Runs a function as a background job. */
+export const outsideHandlers = AsyncLocalStorage.snapshot();
 
 /** Lets the test look into an instance, and hold its requests at a chosen point. */
 @Injectable()

@@ -1,4 +1,3 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   Body,
   type CallHandler,
@@ -15,11 +14,9 @@ import {
 import { defer, lastValueFrom } from 'rxjs';
 import { AccountsService } from './accounts';
 import { type Account, Database, ignoreRollback, Rollback, type UnfollowedDatabase, type Work } from './database';
-import { Probe } from './serve';
+import { outsideHandlers, Probe } from './serve';
 
 type Deposit = [id: number, amount: number, rollBack: boolean];
-
-const outsideHandlers = AsyncLocalStorage.snapshot();
 
 /** Runs transactions that the cache does not follow, and pauses before their end. */
 @Injectable()

@@ -1,7 +1,7 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { PrismaPg } from '@prisma/adapter-pg';
 import { type Account, type Database, POOL_SIZE, type Work } from '../database';
-import { type Prisma, PrismaClient } from './generated/client';
+import { type Prisma, PrismaClient } from '../generated/client';
 
 type Tx = Prisma.TransactionClient;
 

@@ -1,0 +1,23 @@
+import { Module } from '@nestjs/common';
+import cloneDeep from 'lodash/cloneDeep.js';
+import { GwyhModule } from 'nestjs-gwyh';
+import { GwyhCacheModule } from 'nestjs-gwyh/cache';
+import { Prisma } from '../../generated/client';
+import { BooksService } from './books.service';
+import { PrismaService } from './prisma.service';
+
+@Module({
+  imports: [
+    GwyhModule.forRoot({ service: 'books' }),
+    GwyhCacheModule.forRoot({
+      transactions: [PrismaService],
+      copy: cloneDeep,
+      distribute: true,
+      classes: [Prisma.Decimal],
+      verify: 0.01,
+      partitionTtlMs: '10s',
+    }),
+  ],
+  providers: [PrismaService, BooksService],
+})
+export class AppModule {}

@@ -1,0 +1,26 @@
+import { Module } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+import cloneDeep from 'lodash/cloneDeep.js';
+import { GwyhModule } from 'nestjs-gwyh';
+import { GwyhCacheModule } from 'nestjs-gwyh/cache';
+import { DataSource } from 'typeorm';
+import { BooksService } from './books.service';
+import { Author, Book, Chapter } from './entities';
+
+@Module({
+  imports: [
+    TypeOrmModule.forRoot({ type: 'postgres', url: process.env.DATABASE_URL, autoLoadEntities: true }),
+    TypeOrmModule.forFeature([Author, Book, Chapter]),
+    GwyhModule.forRoot({ service: 'books' }),
+    GwyhCacheModule.forRoot({
+      transactions: [DataSource],
+      copy: cloneDeep,
+      distribute: true,
+      classes: [Author, Book, Chapter],
+      verify: 0.01,
+      partitionTtlMs: '10s',
+    }),
+  ],
+  providers: [BooksService],
+})
+export class AppModule {}
