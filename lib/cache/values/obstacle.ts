@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { Class } from '../base/cache-options.js';
 import { quotePath } from '../base/difference.js';
-import { type ClassList, hasHiddenState, isOwnConstructor } from './class-list.js';
+import { type ClassList, hasHiddenState } from './class-list.js';
 
 const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
 const BUILT_INS = new Set(['Object', 'Array', 'Date', 'Map', 'Set', 'RegExp', 'ArrayBuffer']);
@@ -16,20 +16,27 @@ interface Part {
 /** Says which part of a value has not arrived the same in a trial, and gives the remedy. Shows no data. */
 export function describeObstacle(value: unknown, arrivedValue: unknown, classes: ClassList): string {
   const seen = new Set<unknown>();
+  let firstMendable: string | undefined;
   // The loop also visits what it appends.
   const parts: Part[] = [{ path: [], original: value, arrived: arrivedValue }];
   for (const { path, original, arrived } of parts) {
     const problem = seen.has(original) ? undefined : findProblem(original, arrived, classes);
-    if (problem !== undefined) return `${path.length === 0 ? 'The value' : `Its part ${quotePath(path)}`} ${problem}`;
+    // Listing a class is no remedy if another part can never travel, as in a Mongoose document.
+    if (problem?.endsWith(LAST_RESORT)) return `${subjectOf(path)} ${problem}`;
+    if (problem !== undefined) firstMendable ??= `${subjectOf(path)} ${problem}`;
     if (!isObject(original) || seen.has(original)) continue;
     seen.add(original);
     const arrivedChildren = childrenOf(arrived);
     for (const [name, child] of childrenOf(original)) {
-      if (isOwnConstructor(name, child, classes.classOf(original))) continue;
+      if (name === 'constructor' && child === constructorOf(original)) continue;
       parts.push({ path: [...path, name], original: child, arrived: arrivedChildren.get(name) });
     }
   }
-  return `If it has a "revive" function, that throws or changes the data. ${LAST_RESORT}`;
+  return firstMendable ?? `If it has a "revive" function, that throws or changes the data. ${LAST_RESORT}`;
+}
+
+function subjectOf(path: Part['path']): string {
+  return path.length === 0 ? 'The value' : `Its part ${quotePath(path)}`;
 }
 
 function findProblem(original: unknown, arrived: unknown, classes: ClassList): string | undefined {

@@ -89,6 +89,7 @@ it.each([
   [/".all" is an instance of "Registry", which has .*built-in/, { all: new Registry() }],
   [/".price" is an instance of "Decimal". Add/, { price: new Decimal([1]) }, [User]],
   [/".save" is a function/, { save() {} }],
+  [/".admin.save" is a function/, { admin: instanceOf(Admin, { save() {} }) }],
   [/".row" .* with a getter/, { row: Object.defineProperty({}, 'now', { get: () => 1, enumerable: true }) }],
   [/".row" .* a symbol/, { row: { [Symbol('state')]: 1 } }],
   [/".row" is frozen/, { row: Object.freeze({}) }],
