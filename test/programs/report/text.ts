@@ -17,6 +17,13 @@ export function medianText(samples: Samples): string {
   return values.length === 0 ? MISSING : numberText(median(values));
 }
 
+/** Two significant digits, for figures whose runs differ by more than a third digit could show. */
+export function roughMedianText(samples: Samples): string {
+  const values = measured(samples);
+  const digits = { minimumSignificantDigits: 2, maximumSignificantDigits: 2 };
+  return values.length === 0 ? MISSING : median(values).toLocaleString('en', digits);
+}
+
 /** The median and the range, `12 (9 to 30)`, or `12` if all samples agree. */
 export function spreadText(samples: Samples): string {
   const values = measured(samples);

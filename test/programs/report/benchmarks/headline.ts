@@ -1,55 +1,59 @@
+import { type FaultsResult, figuresOf } from '../../bench/faults/result.js';
+import { REPLICAS as FAULT_REPLICAS } from '../../bench/faults/workload.js';
 import type { Figures, InvalidationResult } from '../../bench/invalidation/result.js';
 import { type Contender, type HitCache, type NestReader, REPLICAS } from '../../bench/invalidation/workload.js';
 import type { Rounds } from '../../bench/requests/rounds.js';
 import type { Figures as ShopFigures, ShopResult } from '../../bench/shop/result.js';
 import { SHOP_TITLES } from '../../bench/shop/shop-table.js';
-import {
-  type Contender as ShopContender,
-  REPLICAS as SHOP_REPLICAS,
-  WRITE_PERCENT,
-} from '../../bench/shop/workload.js';
+import { CONTENDERS as SHOP_CONTENDERS, REPLICAS as SHOP_REPLICAS, WRITE_PERCENT } from '../../bench/shop/workload.js';
 import { medians } from '../../bench/statistics.js';
 import type { TransportsResult } from '../../bench/transports/transports.js';
-import type { SavedRuns } from '../saved-runs.js';
+import { mergeRows, type SavedRuns } from '../saved-runs.js';
 import type { SavedSimulation } from '../simulation/runner.js';
-import { markdownTable, medianText, numberText, paragraphs } from '../text.js';
+import { markdownTable, medianText, numberText, paragraphs, roughMedianText } from '../text.js';
 import { eventSamples } from './events.js';
 import { runsByNode } from './shop.js';
 
 /** A question, gwyh's answer, and that of what a team would use instead. Empty if it was not measured. */
 type Rows = [question: string, gwyh: string, other: string][];
 
-/** The README's table: the same figures, whichever side they favour. */
+/** The README's tables: the same figures, whichever side they favour. */
 export function headline(saved: SavedRuns): string {
-  const rows = [httpRequest, nestHit, hit, invalidation, events, request, largestCluster].flatMap(rowsOf =>
+  const rows = [frozenReplica, nestHit, hit, invalidation, events, request, largestCluster].flatMap(rowsOf =>
     rowsOf(saved),
   );
-  return paragraphs([markdownTable(['', 'gwyh', 'For comparison'], rows)]);
+  return paragraphs([...shopParagraphs(saved), markdownTable(['', 'gwyh', 'For comparison'], rows)]);
 }
 
-function httpRequest(saved: SavedRuns): Rows {
+const SHOP_MEASURES: Record<string, (figures: ShopFigures) => number> = {
+  'Median latency, ms': ({ p50Ms }) => p50Ms,
+  'p99 latency, ms': ({ p99Ms }) => p99Ms,
+  'CPU per request, ms': ({ cpuUs }) => cpuUs / 1_000,
+  'Database loads per 1,000 requests': ({ loadsPerThousand }) => loadsPerThousand,
+};
+
+function shopParagraphs(saved: SavedRuns): string[] {
   const [newest] = runsByNode(saved.read<ShopResult>('shop'));
   if (newest === undefined) return [];
-  const runsOf = (contender: ShopContender): ShopFigures[] => newest.runs.flatMap(run => run[contender] ?? []);
-  const rowOf = (question: string, describe: (runs: ShopFigures[]) => string): Rows[number] => {
-    // The production checklist asks for `transactions`.
-    const ours = [`With \`transactions\`: ${describe(runsOf('transactions'))}`];
-    if (runsOf('distribute').length > 0) ours.push(`with \`distribute\` too: ${describe(runsOf('distribute'))}`);
-    const others = (['none', 'redis', 'lru'] as const).map(
-      other => `${SHOP_TITLES[other]}: ${describe(runsOf(other))}`,
-    );
-    return [question, ours.join('; '), others.join('; ')];
-  };
+  const rows = SHOP_CONTENDERS.flatMap(contender => {
+    const runs = newest.runs.flatMap(run => run[contender] ?? []);
+    const cells = Object.values(SHOP_MEASURES).map(measure => roughMedianText(runs.map(measure)));
+    return runs.length === 0 ? [] : [[SHOP_TITLES[contender], ...cells]];
+  });
   return [
-    rowOf(
-      `An HTTP request to a shop on PostgreSQL, with ${WRITE_PERCENT} % writes, on ${newest.node}`,
-      runs =>
-        `${medianText(runs.map(run => run.p50Ms))} ms, for ${medianText(runs.map(run => run.cpuUs / 1_000))} ms of CPU`,
-    ),
-    rowOf(`The database's loads per 1,000 such requests, with ${SHOP_REPLICAS} replicas`, runs =>
-      medianText(runs.map(run => run.loadsPerThousand)),
-    ),
+    `HTTP requests to a shop with ${SHOP_REPLICAS} replicas and PostgreSQL, with ${WRITE_PERCENT} % writes, on ${newest.node}:`,
+    markdownTable(['Cache', ...Object.keys(SHOP_MEASURES)], rows),
   ];
+}
+
+function frozenReplica(saved: SavedRuns): Rows {
+  const faults = mergeRows(saved.read<FaultsResult>('faults').flatMap(({ rows }) => rows));
+  const frozen = faults.find(({ name }) => name === 'frozen');
+  if (frozen === undefined) return [];
+  const failed = (transport: 'gwyh' | 'nats'): string => medianText(figuresOf(frozen, transport, 'failed'));
+  const total = medianText(figuresOf(frozen, 'gwyh', 'total'));
+  const question = `Failed requests out of ${total}, when one of ${FAULT_REPLICAS} replicas freezes`;
+  return [[question, failed('gwyh'), `Nest's NATS transport: ${failed('nats')}`]];
 }
 
 function invalidation(saved: SavedRuns): Rows {

@@ -112,10 +112,16 @@ describe('the performance pages', () => {
       '| Node.js 22, one run |',
       '| gwyh / lru-cache with pub/sub | 4.5 |',
     ]);
-    expect(readme).toMatch(
-      /--- \|\n\| An HTTP request .* on Node.js 24 \| With `transactions`: 3 ms, for 0.6 ms of CPU;/,
+    expect(readme).toContain('writes, on Node.js 24:');
+    expect(readme).toContain('| gwyh with transactions | 3.0 | 0.60 | 60 |');
+  });
+
+  it("give the README's shop a row for each measured contender, with two significant digits", () => {
+    const runs = [{ followed: { p50Ms: 0.669, p99Ms: 3.53, cpuUs: 724, loadsPerThousand: 123 } }];
+    const shop = [JSON.stringify({ environment: { node: 'Node.js v24.1.0' }, versions: {}, runs })];
+    expect(renderRuns({ shop }).readme).toContain(
+      '--- |\n| gwyh with both, invalidating inside the transaction | 0.67 | 3.5 | 0.72 | 120 |\n\n',
     );
-    expect(readme).toContain('3 replicas | With `transactions`: 60; with `distribute` too: 20 |');
   });
 
   it('show only the faults that were measured', () => {
