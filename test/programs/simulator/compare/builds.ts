@@ -1,12 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { UsageError } from '../../../support/processes/program.js';
+import { RELEASE_COMMITS } from './releases.js';
 
 /** Inside the checkout, so that every build finds its dependencies in node_modules. */
 const BUILDS = resolve('dist/compare');
-const RELEASES = 'test/system/compat/releases.json';
-const COMMITS = new Map<string, string>(Object.entries(JSON.parse(readFileSync(RELEASES, 'utf8'))));
 
 function git(args: string[], env = process.env): string {
   return execFileSync('git', args, { env, encoding: 'utf8', stdio: 'pipe' }).trim();
@@ -15,7 +14,7 @@ function git(args: string[], env = process.env): string {
 /** The folder for the build and figures of a release, a commit or the working tree. Equal sources share one. */
 export function buildOf(commit: string | undefined): string {
   mkdirSync(BUILDS, { recursive: true });
-  const tree = commit === undefined ? workingTree() : treeOf(COMMITS.get(commit) ?? commit);
+  const tree = commit === undefined ? workingTree() : treeOf(RELEASE_COMMITS.get(commit) ?? commit);
   const folder = join(BUILDS, tree);
   if (existsSync(folder)) return folder;
 

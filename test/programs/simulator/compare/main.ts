@@ -6,6 +6,7 @@ import { compareOnAllSeeds, compareRow, comparisonText, isWorse, type Row, type 
 import { typicalOf, worstOf } from './figures.js';
 import { compareGenerated, planText } from './generate.js';
 import { KNOWN_FAULTS } from './known-faults.js';
+import { lastReleases } from './releases.js';
 import { Runner } from './runner.js';
 import { readSavedFigures, SAVED_FIGURES, saveFigures } from './saved-figures.js';
 import { SCENARIOS } from './scenarios/index.js';
@@ -27,9 +28,11 @@ Options:
   --help
 
 Generated scenarios:
+  npm run simulate -- compare --generate <n>                the working tree against the last release
   npm run simulate -- compare --generate <n> <commit>...    the working tree against each of these commits
 
   --seed <n>             the number of the first scenario (1)
+  --releases <n>         compare with the last n releases, if no commit is named (1)
   --candidate <commit>   judge this commit instead of the working tree
   --list                 print the scenarios without running them
   --warnings             print what each side logged on the first seed of a finding
@@ -41,6 +44,7 @@ Builds and results are kept in dist/compare, so a repeated run takes no time.
 const OPTIONS = {
   only: { type: 'string', multiple: true },
   generate: { type: 'string' },
+  releases: { type: 'string' },
   candidate: { type: 'string' },
   list: { type: 'boolean' },
   update: { type: 'boolean' },
@@ -75,7 +79,13 @@ function measuredBy(runner: Runner): Source {
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
 
-async function generate(count: number, releases: string[], values: Values): Promise<number> {
+function selectBaselines(commits: string[], { releases }: Values): string[] {
+  if (commits.length === 0) return lastReleases(positive('releases', releases ?? '1'));
+  if (releases !== undefined) throw new UsageError('Name commits or pass --releases, but not both.');
+  return commits;
+}
+
+async function generate(count: number, commits: string[], values: Values): Promise<number> {
   const misplaced = ['only', 'update', 'seeds', 'all-seeds'].find(option => option in values);
   if (misplaced !== undefined) throw new UsageError(`--${misplaced} is for the table's rows. Omit it or --generate.`);
   const numbers = Array.from({ length: count }, (_, i) => positive('seed', values.seed) + i);
@@ -83,8 +93,7 @@ async function generate(count: number, releases: string[], values: Values): Prom
     for (const number of numbers) process.stdout.write(`Scenario ${number}\n${planText(number)}\n`);
     return 0;
   }
-  if (releases.length === 0)
-    throw new UsageError('--generate needs a release or commit to compare with, such as 0.9.0.');
+  const releases = selectBaselines(commits, values);
   const { candidate, warnings: printsWarnings = false } = values;
   return (await compareGenerated({ numbers, releases, candidate, printsWarnings })) ? 0 : 1;
 }
@@ -98,7 +107,8 @@ await runProgram(async () => {
     process.stdout.write(values.help ? HELP : `${names.join('\n')}\n`);
     return 0;
   }
-  if (values.candidate !== undefined) throw new UsageError('--candidate needs --generate. For rows, name two commits.');
+  const misplaced = ['candidate', 'releases'].find(option => option in values);
+  if (misplaced !== undefined) throw new UsageError(`--${misplaced} needs --generate. For rows, name the commits.`);
   const [oldCommit, newCommit, ...rest] = values.update ? [undefined, ...positionals] : positionals;
   if (rest.length > 0) throw new UsageError('Name at most two commits, or one with --update.');
   const seeds = Array.from(
