@@ -25,7 +25,8 @@ export function buildOf(commit: string | undefined): string {
   cpSync('tsconfig.json', join(partial, 'tsconfig.json'));
   const tsc = ['node_modules/@typescript/native/bin/tsc', '-p', join(partial, 'lib')];
   execFileSync(process.execPath, [...tsc, '--noCheck', '--declaration', 'false'], { stdio: 'inherit' });
-  renameSync(join(partial, 'dist'), folder);
+  // Another comparison may have built the same sources meanwhile.
+  if (!existsSync(folder)) renameSync(join(partial, 'dist'), folder);
   rmSync(partial, { recursive: true });
   return folder;
 }
