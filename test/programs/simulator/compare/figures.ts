@@ -5,6 +5,8 @@ interface Rule {
   readonly isHigherBetter?: boolean;
   /** Whether one bad seed is a fault, and not bad luck. */
   readonly countsEverySeed?: boolean;
+  /** Whether the manual rules it out, so that one case fails whatever the releases do. */
+  readonly isForbidden?: boolean;
 }
 
 /** Percent. A larger change means that the nodes keep a disturbance going by themselves. */
@@ -17,11 +19,16 @@ function growsAtMost(ratio: number, margin: number): Rule['allows'] {
 const RULES = {
   lost: { title: 'lost', allows: growsAtMost(1, 0), countsEverySeed: true },
   lostSilently: { title: 'silently', allows: growsAtMost(1, 0), countsEverySeed: true },
+  duplicates: { title: 'duplicates', allows: after => after === 0, countsEverySeed: true, isForbidden: true },
+  swaps: { title: 'swaps', allows: after => after === 0, countsEverySeed: true, isForbidden: true },
+  reruns: { title: 'reruns', allows: growsAtMost(1.25, 1) },
+  failedEmits: { title: 'failed emits', allows: growsAtMost(1.25, 1) },
   p50Ms: { title: 'p50 ms', allows: growsAtMost(1.25, 2) },
   p99Ms: { title: 'p99 ms', allows: growsAtMost(1.25, 5) },
   slowP99Ms: { title: 'slow p99 ms', allows: growsAtMost(1.25, 5) },
   jobP99Ms: { title: 'job p99 ms', allows: growsAtMost(1.25, 5) },
   emitMs: { title: 'emit ms', allows: growsAtMost(1.25, 1) },
+  closeMs: { title: 'close ms', allows: growsAtMost(1.25, 100) },
   bytes: { title: 'bytes', allows: growsAtMost(1.25, 10_000) },
   zoneBytes: { title: 'between zones', allows: growsAtMost(1.25, 10_000) },
   datagrams: { title: 'datagrams', allows: growsAtMost(1.25, 100) },

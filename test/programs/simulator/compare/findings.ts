@@ -33,6 +33,8 @@ export type Outcome = 'fine' | 'accepted' | 'unconfirmed' | 'trade' | 'worse';
 export interface Finding {
   readonly outcome: Outcome;
   readonly differences: readonly Difference[];
+  /** The forbidden columns that are not zero on some seed of the candidate. */
+  readonly violations: readonly Column[];
 }
 
 /** Tests the candidate against each release by itself, because the best of several runs is partly luck. */
@@ -42,7 +44,16 @@ export async function examine(releases: readonly Side[], candidate: Side, cost?:
     const limits = cost?.releases.includes(release.label) ? cost.limits : {};
     differences.push(await differenceOf(release, candidate, limits));
   }
-  return { outcome: outcomeOf(differences), differences };
+  const violations = violationsOf(await candidate.runs(seedsOf(differences)));
+  return { outcome: violations.length > 0 ? 'worse' : outcomeOf(differences), differences, violations };
+}
+
+function seedsOf(differences: readonly Difference[]): number {
+  return Math.max(...differences.map(each => each.seeds));
+}
+
+function violationsOf(runs: readonly Figures[]): Column[] {
+  return COLUMN_NAMES.filter(column => COLUMNS[column].isForbidden && runs.some(run => run[column]));
 }
 
 async function differenceOf(release: Side, candidate: Side, limits: Figures): Promise<Difference> {
@@ -59,7 +70,7 @@ async function differenceOf(release: Side, candidate: Side, limits: Figures): Pr
     suspected = suspected.filter(column => stillSuspected.includes(column));
     // Once a scenario is known to be worse, only a loss is worth more seeds.
     const needsSeeds = confirmed.length === 0 ? suspected.length > 0 : suspected.some(isLoss);
-    if (needsSeeds && seeds < MAX_SEEDS) continue;
+    if (needsSeeds && seeds < MAX_SEEDS && violationsOf(after).length === 0) continue;
     const better = COLUMN_NAMES.filter(column => verdictOf(after, before, column) === 'confirmed');
     return { release: release.label, seeds, confirmed, accepted, suspected, better };
   }
@@ -94,13 +105,13 @@ function isLoss(column: Column): boolean {
 }
 
 /** The averages of all sides over the same seeds, with a line for each column that is not zero everywhere. */
-export async function findingTable({ differences }: Finding, sides: readonly Side[]): Promise<string> {
-  const seeds = Math.max(...differences.map(each => each.seeds));
+export async function findingTable({ differences, violations }: Finding, sides: readonly Side[]): Promise<string> {
+  const seeds = seedsOf(differences);
   const runs = await runsOf(sides, seeds);
   const lines = COLUMN_NAMES.filter(column => runs.some(each => averageOf(each, column))).map(column => [
     COLUMNS[column].title,
     ...runs.map(each => averageOf(each, column)?.toLocaleString('en-US', { maximumSignificantDigits: 3 }) ?? '-'),
-    differences.flatMap(each => remarkOn(each, column) ?? []).join(', '),
+    violations.includes(column) ? 'FORBIDDEN' : differences.flatMap(each => remarkOn(each, column) ?? []).join(', '),
   ]);
   return textTable([seeds === 1 ? '1 seed' : `${seeds} seeds`, ...sides.map(side => side.label), ''], lines);
 }

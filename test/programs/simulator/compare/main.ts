@@ -5,7 +5,9 @@ import { teller } from '../program.js';
 import { compareOnAllSeeds, compareRow, comparisonText, isWorse, type Row, type Source } from './comparison.js';
 import { typicalOf, worstOf } from './figures.js';
 import { compareGenerated, planText } from './generate.js';
+import { KEPT_PLANS } from './kept-plans.js';
 import { KNOWN_FAULTS } from './known-faults.js';
+import { drawScenario, keptScenario, type PlannedScenario } from './planned-scenarios.js';
 import { lastReleases } from './releases.js';
 import { Runner } from './runner.js';
 import { readSavedFigures, SAVED_FIGURES, saveFigures } from './saved-figures.js';
@@ -31,6 +33,7 @@ Generated scenarios:
   npm run simulate -- compare --generate <n>                the working tree against the last release
   npm run simulate -- compare --generate <n> <commit>...    the working tree against each of these commits
 
+  --kept                 run the kept scenarios, with or without --generate; --only selects among them
   --seed <n>             the number of the first scenario (1)
   --releases <n>         compare with the last n releases, if no commit is named (1)
   --candidate <commit>   judge this commit instead of the working tree
@@ -44,6 +47,7 @@ Builds and results are kept in dist/compare, so a repeated run takes no time.
 const OPTIONS = {
   only: { type: 'string', multiple: true },
   generate: { type: 'string' },
+  kept: { type: 'boolean' },
   releases: { type: 'string' },
   candidate: { type: 'string' },
   list: { type: 'boolean' },
@@ -55,10 +59,9 @@ const OPTIONS = {
   help: { type: 'boolean' },
 } as const;
 
-function selectRows(texts = ['']): string[] {
-  const names = SCENARIOS.map(({ name }) => name);
+function selectNames(names: string[], texts = ['']): string[] {
   const unknown = texts.find(text => !names.some(name => name.includes(text)));
-  if (unknown !== undefined) throw new UsageError(`No row has "${unknown}" in its name. --list prints the names.`);
+  if (unknown !== undefined) throw new UsageError(`No scenario has "${unknown}" in its name. --list prints the names.`);
   return names.filter(name => texts.some(text => name.includes(text)));
 }
 
@@ -85,30 +88,42 @@ function selectBaselines(commits: string[], { releases }: Values): string[] {
   return commits;
 }
 
-async function generate(count: number, commits: string[], values: Values): Promise<number> {
-  const misplaced = ['only', 'update', 'seeds', 'all-seeds'].find(option => option in values);
-  if (misplaced !== undefined) throw new UsageError(`--${misplaced} is for the table's rows. Omit it or --generate.`);
-  const numbers = Array.from({ length: count }, (_, i) => positive('seed', values.seed) + i);
+function selectPlanned(values: Values): PlannedScenario[] {
+  if (values.only && !values.kept)
+    throw new UsageError('--only selects rows or kept scenarios. Omit it, or add --kept.');
+  const keptNames = values.kept ? selectNames(Object.keys(KEPT_PLANS), values.only) : [];
+  const count = values.generate === undefined ? 0 : positive('generate', values.generate);
+  const drawn = Array.from({ length: count }, (_, i) => drawScenario(positive('seed', values.seed) + i));
+  return [...keptNames.map(keptScenario), ...drawn];
+}
+
+async function generate(commits: string[], values: Values): Promise<number> {
+  const misplaced = ['update', 'seeds', 'all-seeds'].find(option => option in values);
+  if (misplaced !== undefined) throw new UsageError(`--${misplaced} is only for the table's rows. Omit it.`);
+  const scenarios = selectPlanned(values);
   if (values.list) {
-    for (const number of numbers) process.stdout.write(`Scenario ${number}\n${planText(number)}\n`);
+    for (const scenario of scenarios) process.stdout.write(`Scenario ${scenario.name}\n${planText(scenario)}\n`);
     return 0;
   }
   const releases = selectBaselines(commits, values);
   const { candidate, warnings: printsWarnings = false } = values;
-  return (await compareGenerated({ numbers, releases, candidate, printsWarnings })) ? 0 : 1;
+  return (await compareGenerated({ scenarios, releases, candidate, printsWarnings })) ? 0 : 1;
 }
 
 await runProgram(async () => {
   const { values, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS });
-  if (values.generate !== undefined && !values.help)
-    return generate(positive('generate', values.generate), positionals, values);
-  const names = selectRows(values.only);
+  if ((values.generate !== undefined || values.kept) && !values.help) return generate(positionals, values);
+  const names = selectNames(
+    SCENARIOS.map(({ name }) => name),
+    values.only,
+  );
   if (values.help || values.list) {
     process.stdout.write(values.help ? HELP : `${names.join('\n')}\n`);
     return 0;
   }
   const misplaced = ['candidate', 'releases'].find(option => option in values);
-  if (misplaced !== undefined) throw new UsageError(`--${misplaced} needs --generate. For rows, name the commits.`);
+  if (misplaced !== undefined)
+    throw new UsageError(`--${misplaced} needs --generate or --kept. For rows, name the commits.`);
   const [oldCommit, newCommit, ...rest] = values.update ? [undefined, ...positionals] : positionals;
   if (rest.length > 0) throw new UsageError('Name at most two commits, or one with --update.');
   const seeds = Array.from(

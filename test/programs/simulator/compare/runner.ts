@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { heapFlags } from '../../../support/heap-flags.js';
 import { buildOf } from './builds.js';
 import type { Figures } from './figures.js';
+import type { Plan } from './generated/plan.js';
 import type { Run } from './scenarios/measure.js';
 
 /** The library's memory budgets follow the heap limit, so it is the same on every machine. */
@@ -15,8 +16,8 @@ const NODE_FLAGS = [
   ...heapFlags(1_000),
 ];
 
-/** The name of a row, or the number of a generated scenario. */
-export type ScenarioId = string | number;
+/** The name of a row, or a plan. */
+export type ScenarioId = string | Plan;
 
 export class RunError extends Error {}
 
@@ -25,7 +26,8 @@ export class Runner {
   readonly label: string;
   private readonly build: string;
   private readonly results: string;
-  private worker: ChildProcess | undefined;
+  /** By the release that is mixed in. Each library patches Nest, which must not affect the runs without it. */
+  private readonly workers = new Map<string | undefined, ChildProcess>();
 
   constructor(commit: string | undefined) {
     this.label = commit ?? 'checkout';
@@ -41,22 +43,32 @@ export class Runner {
   }
 
   async run(id: ScenarioId, seed: number): Promise<Run> {
-    const file = join(this.results, `${encodeURIComponent(id)}-${seed}.json`);
+    const name = typeof id === 'string' ? encodeURIComponent(id) : planDigest(id);
+    const file = join(this.results, `${name}-${seed}.json`);
     if (!existsSync(file)) writeFileSync(file, JSON.stringify(await this.runInWorker(id, seed)));
     return JSON.parse(readFileSync(file, 'utf8')) as Run;
   }
 
   close(): void {
-    if (this.worker?.connected) this.worker.disconnect();
+    for (const worker of this.workers.values()) if (worker.connected) worker.disconnect();
+  }
+
+  private startWorker(mixedRelease: string | undefined): ChildProcess {
+    const builds = mixedRelease === undefined ? [this.build] : [this.build, buildOf(mixedRelease)];
+    const folders = builds.map(build => join(build, 'lib'));
+    const worker = fork(join(import.meta.dirname, 'scenarios/worker.js'), folders, { execArgv: NODE_FLAGS });
+    this.workers.set(mixedRelease, worker);
+    return worker;
   }
 
   private runInWorker(id: ScenarioId, seed: number): Promise<unknown> {
-    const program = join(import.meta.dirname, 'scenarios/worker.js');
-    const worker = (this.worker ??= fork(program, [join(this.build, 'lib')], { execArgv: NODE_FLAGS }));
+    const mixedRelease = typeof id === 'string' ? undefined : id.mix?.release;
+    const worker = this.workers.get(mixedRelease) ?? this.startWorker(mixedRelease);
+    const subject = typeof id === 'string' ? `Scenario "${id}"` : 'The scenario';
     return new Promise((resolve, reject) => {
       const fail = (): void => {
-        this.worker = undefined;
-        reject(new RunError(`Scenario "${id}" failed on ${this.label} with seed ${seed}. The error is above.`));
+        this.workers.delete(mixedRelease);
+        reject(new RunError(`${subject} failed on ${this.label} with seed ${seed}. The error is above.`));
       };
       worker.once('exit', fail).once('message', run => {
         worker.off('exit', fail);
@@ -65,6 +77,10 @@ export class Runner {
       worker.send({ id, seed });
     });
   }
+}
+
+function planDigest(plan: Plan): string {
+  return createHash('sha256').update(JSON.stringify(plan)).digest('hex').slice(0, 16);
 }
 
 function scenarioDigest(): string {

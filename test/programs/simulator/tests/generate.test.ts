@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { examine, findingTable } from '../compare/findings.js';
 import { Dice } from '../compare/generated/dice.js';
 import { drawPlan } from '../compare/generated/draw-plan.js';
+import { hasHealthyNetwork } from '../compare/generated/plan.js';
+import { lastReleases } from '../compare/releases.js';
 
 const PLANS = Array.from({ length: 200 }, (_, i) => drawPlan(i + 1));
 
@@ -25,7 +27,20 @@ describe('drawPlan()', () => {
     expect(new Set(PLANS.map(plan => JSON.stringify(plan))).size).toBe(PLANS.length);
   });
 
+  it('gives at least half of the plans a healthy network', () => {
+    expect(PLANS.filter(hasHealthyNetwork).length).toBeGreaterThanOrEqual(PLANS.length / 2);
+  });
+
+  it('mixes in each of the last two releases', () => {
+    expect(new Set(PLANS.flatMap(({ mix }) => mix?.release ?? []))).toEqual(new Set(lastReleases(2)));
+  });
+
   it.each([
+    ['a rolling upgrade', ({ mix, deploy }) => mix && deploy],
+    ['a late join with a cache', ({ lateJoin, cache }) => lateJoin?.forMs > 5_000 && cache],
+    ['retries of keyed jobs', ({ calls, failures }) => calls.keys > 0 && failures?.attempts > 1],
+    ['confirmed jobs', ({ calls }) => calls.confirms && calls.kinds.includes('group')],
+    ['distribute', ({ cache }) => cache?.options.distribute],
     ['more than 16 listeners', ({ cluster }) => cluster.listeners > 16],
     ['hubs in several zones', ({ cluster }) => cluster.zones > 1 && cluster.strategy === 'hub-and-spoke'],
     ['all kinds together', ({ calls }) => new Set(calls.kinds).size === 4],
@@ -59,6 +74,9 @@ describe('examine()', () => {
     ['a delay on the first seed only', { p99Ms: 100 }, seed => ({ p99Ms: seed === 0 ? 9_000 : 100 }), 'fine'],
     ['a loss on the first seed only', { lost: 0 }, seed => ({ lost: seed === 0 ? 1 : 0 }), 'unconfirmed'],
     ['a loss on every other seed', { lost: 0 }, seed => ({ lost: seed % 2 === 0 ? 1 : 0 }), 'worse'],
+    ['a slower close', { closeMs: 100 }, { closeMs: 2_000 }, 'worse'],
+    ['a duplicate on the first seed only', { duplicates: 0 }, seed => ({ duplicates: seed === 0 ? 1 : 0 }), 'worse'],
+    ['a swap that the release has too', { swaps: 1 }, { swaps: 1 }, 'worse'],
     ['one job fewer', { finishedJobs: 20 }, { finishedJobs: 19 }, 'worse'],
     ['a fault that the release has too', { silentlyLate: 3 }, { silentlyLate: 3 }, 'fine'],
     ['a column that the release lacks', {}, { loads: 500 }, 'fine'],
@@ -98,6 +116,16 @@ describe('examine()', () => {
     const cost = { reason: 'A new warning.', releases: ['old'], limits: { warnings: 7, lost: 7 } };
     const candidate = side('new', seed => ({ ...figures, ...changesOf(seed) }));
     expect(await examine([side(label, () => figures)], candidate, cost)).toMatchObject({ outcome });
+  });
+
+  it.each(['duplicates', 'swaps'])('neither trades nor accepts %s', async column => {
+    const faulty = { lost: 0, [column]: 1 };
+    expect(await outcomeOf({ lost: 5, [column]: 0 }, faulty, faulty)).toBe('worse');
+
+    const sides = [side('old', () => ({ [column]: 0 })), side('new', () => faulty)];
+    const finding = await examine([sides[0]], sides[1], { releases: ['old'], limits: { [column]: 7 } });
+    expect(finding.outcome).toBe('worse');
+    expect(await findingTable(finding, sides)).toContain('FORBIDDEN');
   });
 
   it('prints the figures of every release', async () => {

@@ -2,15 +2,19 @@ import { Controller, type INestApplicationContext, type Type } from '@nestjs/com
 import { ExternalContextCreator, NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import type { GwyhCacheModuleOptions } from '../../../../../lib/cache/index.js';
-import type { Cluster, Handler, Instance, Service } from '../../nodes/cluster.js';
+import type { Cluster, Instance, Service } from '../../nodes/cluster.js';
+import type { Library } from '../../nodes/library.js';
 
 export interface ApplicationService extends Service {
+  readonly library: Library;
+  readonly attempts?: number;
   readonly cacheOptions?: GwyhCacheModuleOptions;
   readonly onDeadLetter?: (data: unknown) => void;
   readonly onShutdown?: (application: Application) => Promise<void>;
 }
 
 export interface Application extends Instance {
+  readonly service: ApplicationService;
   readonly context: INestApplicationContext;
 }
 
@@ -20,8 +24,7 @@ export async function startApplication(
   service: ApplicationService,
   address: string,
 ): Promise<Application> {
-  const { library } = cluster;
-  const { concurrency, cacheOptions, onDeadLetter, onShutdown } = service;
+  const { library, concurrency, cacheOptions, onDeadLetter, onShutdown } = service;
 
   class Root {
     async onApplicationShutdown(): Promise<void> {
@@ -43,7 +46,7 @@ export async function startApplication(
       library.GwyhModule.forRoot({ ...options, concurrency, requests: true, wildcards: true }),
       ...(cacheOptions ? [library.GwyhCacheModule.forRoot(cacheOptions)] : []),
     ],
-    controllers: [controllerOf(service.handlers ?? [], () => application)],
+    controllers: [controllerOf(service, () => application)],
     providers: onDeadLetter ? [DeadLetters] : [],
   };
   const context = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
@@ -70,7 +73,7 @@ export function runAsHandler({ context }: Application, work: () => Promise<void>
   return context.get(ExternalContextCreator).create({ work }, work, 'work')();
 }
 
-function controllerOf(handlers: readonly Handler[], instance: () => Instance): Type {
+function controllerOf({ handlers = [], attempts }: ApplicationService, instance: () => Instance): Type {
   @Controller()
   // oxlint-disable-next-line typescript/no-extraneous-class -- its methods are added below
   class Handlers {}
@@ -78,7 +81,8 @@ function controllerOf(handlers: readonly Handler[], instance: () => Instance): T
   for (const { pattern, queue, isRequest, handle } of handlers) {
     const method = { value: (data: { id: number }) => instance().hasCrashed || handle(data, instance()) };
     Object.defineProperty(Handlers.prototype, pattern, method);
-    const decorate = isRequest ? MessagePattern(pattern) : (EventPattern(pattern, { queue }) as MethodDecorator);
+    const extras = queue === undefined ? {} : { queue, attempts };
+    const decorate = isRequest ? MessagePattern(pattern) : (EventPattern(pattern, extras) as MethodDecorator);
     decorate(Handlers.prototype, pattern, method);
   }
   return Handlers;

@@ -3,6 +3,8 @@ import type { Links } from '../scenarios/links.js';
 import { RateLimiter } from '../scenarios/rate-limiter.js';
 import type { LimitPlan, NetworkPlan } from './plan.js';
 
+const DOWNLINK_BUFFER_MS = 100;
+
 /** Returns a function that draws the one-way delay of each datagram. */
 export function delaysOf(links: Links, plan: NetworkPlan): (from: number, to: number, now: number) => number {
   const { random } = links;
@@ -15,6 +17,11 @@ export function delaysOf(links: Links, plan: NetworkPlan): (from: number, to: nu
     const behindMs = random.unit() < plan.reordering ? plan.reorderingMs : 0;
     return arrivals[to] - now + behindMs;
   };
+}
+
+export function limitListeners(links: Links, rates: readonly number[]): void {
+  const downlinks = rates.map(bytesPerSecond => new Bottleneck(bytesPerSecond, DOWNLINK_BUFFER_MS));
+  links.bottleneckOf = (_from, to) => downlinks[to];
 }
 
 export function limitEmitters(links: Links, plan: LimitPlan, isEmitter: (host: number) => boolean): void {

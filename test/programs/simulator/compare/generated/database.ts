@@ -1,5 +1,6 @@
 import type { GwyhCacheModuleOptions } from '../../../../../lib/cache/index.js';
 import type { Cluster } from '../../nodes/cluster.js';
+import type { Library } from '../../nodes/library.js';
 import { exponential } from '../../nodes/random.js';
 import { type Application, runAsHandler } from './application.js';
 import type { Dice } from './dice.js';
@@ -15,8 +16,8 @@ export const FORGOTTEN_KEY = 'list';
 /** A table that applications write, and read through their caches. */
 export class Database {
   readonly figures = { loads: 0, failedReads: 0, stalenessMs: 0 };
-  /** The planned options that this build does not have. */
-  readonly unknownOptions: string[];
+  /** Whether the measured build lacks a planned option. */
+  readonly lacksOption: boolean;
   /** The times of each row's commits. A row's value is their number. */
   private readonly commits: number[][];
   private startedAt = 0;
@@ -24,14 +25,15 @@ export class Database {
   constructor(
     private readonly cluster: Cluster,
     private readonly plan: CachePlan,
+    private readonly confirms: boolean,
     private readonly verifyDice: Dice,
   ) {
     this.commits = Array.from({ length: plan.rows }, () => []);
-    this.unknownOptions = Object.keys(plan.options).filter(name => !this.hasOption(name));
+    this.lacksOption = Object.entries(plan.options).some(option => !hasOption(cluster.library, option));
   }
 
-  cacheOptions(): GwyhCacheModuleOptions {
-    const known = Object.entries(this.plan.options).filter(([name]) => !this.unknownOptions.includes(name));
+  cacheOptions(library: Library): GwyhCacheModuleOptions {
+    const known = Object.entries(this.plan.options).filter(option => hasOption(library, option));
     const orm = { transaction: (work: () => unknown) => work() };
     return { ...Object.fromEntries(known), ...(this.plan.listsOrm && { transactions: [orm] }) };
   }
@@ -53,14 +55,19 @@ export class Database {
     await Promise.all(operations);
   }
 
+  private get isDown(): boolean {
+    return isWithin(this.plan.outage, this.cluster.now - this.startedAt);
+  }
+
   private async write(user: Application, row: number, remembersList: boolean): Promise<void> {
     const { cluster, plan } = this;
+    if (plan.failsWrites && this.isDown) return;
     const commit = (): void => void this.commits[row]!.push(cluster.now);
     if (plan.commitMs === 0) commit();
     else cluster.network.schedule(cluster.now + plan.commitMs, commit);
     const keys = plan.hasMistake && remembersList ? [`row:${row}`, FORGOTTEN_KEY] : [`row:${row}`];
     // An invalidation that fails shows in the staleness.
-    await Promise.allSettled(keys.map(key => user.cache!.invalidate(key)));
+    await Promise.allSettled(keys.map(key => user.cache!.invalidate(key, { confirm: this.confirms })));
     for (let i = 0; i < plan.readsAfterWrite && user.stoppedAt === Infinity; i++) await this.read(user, row);
   }
 
@@ -92,18 +99,18 @@ export class Database {
     const value = this.commits[row]!.length;
     this.figures.loads++;
     await cluster.sleep(plan.loadMs);
-    if (isWithin(plan.outage, cluster.now - this.startedAt)) throw new Error('The database is down.');
+    if (this.isDown) throw new Error('The database is down.');
     return value;
   }
+}
 
-  private hasOption(name: string): boolean {
-    const { GwyhCache, GwyhNode, GwyhOptionsError, VirtualNetwork } = this.cluster.library;
-    try {
-      void new GwyhCache(new GwyhNode({ network: new VirtualNetwork() }), { [name]: 1 });
-      return true;
-    } catch (error) {
-      if (error instanceof GwyhOptionsError && error.option === name) return false;
-      throw error;
-    }
+function hasOption(library: Library, [name, value]: [string, unknown]): boolean {
+  const { GwyhCache, GwyhNode, GwyhOptionsError, VirtualNetwork } = library;
+  try {
+    void new GwyhCache(new GwyhNode({ network: new VirtualNetwork() }), { [name]: value });
+    return true;
+  } catch (error) {
+    if (error instanceof GwyhOptionsError && error.option === name) return false;
+    throw error;
   }
 }

@@ -1,12 +1,16 @@
 import type { Kind } from '../../nodes/workload.js';
+import { lastReleases } from '../releases.js';
 import { Dice } from './dice.js';
 import type {
   CachePlan,
   CallsPlan,
   ClusterPlan,
   DeployPlan,
+  FailuresPlan,
   HandlersPlan,
+  LateJoinPlan,
   LimitPlan,
+  MixPlan,
   NetworkPlan,
   Period,
   Plan,
@@ -18,24 +22,41 @@ const MESSAGE_BYTES = 4_000;
 const MAX_INSTANCE_MS = 600_000;
 const MAX_BACKLOG_MS = 40_000;
 const MAX_SCRIPTS = 6;
+/** A longer loop that awaits slow handlers would take hours. */
+const MAX_CONFIRMED_LOOP = 20;
 
-/** The same number always gives the same plan. */
+/** The number and the list of releases decide the plan. Even numbers get a healthy network. */
 export function drawPlan(number: number): Plan {
   const dice = new Dice(number);
   const cluster = drawCluster(dice.fork());
   const calls = drawCalls(dice.fork(), cluster);
-  const plan = {
+  const hasEvents = calls.kinds.includes('plain') || calls.kinds.includes('group');
+  const drawn = {
     cluster,
     calls,
     network: drawNetwork(dice.fork()),
     handlers: drawHandlers(dice.fork(), cluster, calls),
-    limit: dice.chance(0.25) ? drawLimit(dice.fork(), cluster, calls) : undefined,
-    partition: dice.chance(calls.durationMs > 20_000 ? 0.4 : 0.05) ? drawPeriod(dice, calls) : undefined,
+    limit: dice.chance(0.35) ? drawLimit(dice.fork(), cluster, calls) : undefined,
+    partition: dice.chance(calls.durationMs > 20_000 ? 0.6 : 0.08) ? drawPeriod(dice, calls) : undefined,
     cache: calls.kinds.includes('cache') ? drawCache(dice.fork(), calls) : undefined,
     deploy: dice.chance(calls.kinds.includes('group') ? 0.5 : 0.2) ? drawDeploy(dice.fork(), calls) : undefined,
+    mix: dice.chance(0.2) ? drawMix(dice.fork()) : undefined,
+    lateJoin: dice.chance(0.15) ? drawLateJoin(dice.fork(), calls) : undefined,
+    failures: hasEvents && dice.chance(0.3) ? drawFailures(dice.fork(), calls) : undefined,
   };
+  const plan = number % 2 === 0 ? withHealthyNetwork(drawn) : drawn;
   const isCalm = !plan.limit && !plan.partition && !plan.cache;
   return isCalm && calls.kinds.includes('group') && dice.chance(0.6) ? withOpenJobs(dice.fork(), plan) : plan;
+}
+
+function withHealthyNetwork(plan: Plan): Plan {
+  return {
+    ...plan,
+    network: { ...plan.network, isJitterQueued: true, reordering: 0, loss: 0 },
+    limit: undefined,
+    partition: undefined,
+    lateJoin: plan.lateJoin && { ...plan.lateJoin, cause: 'dns' },
+  };
 }
 
 /** Independent draws would rarely let a deploy meet a backlog of jobs that outlasts the time until the kill. */
@@ -118,6 +139,7 @@ function drawCalls(dice: Dice, cluster: ClusterPlan): CallsPlan {
     batch: style === 'script' ? Math.max(batch, Math.ceil(count / MAX_SCRIPTS)) : batch,
     style,
     keys: kinds.includes('group') && dice.chance(0.5) ? dice.count(1, 20) : 0,
+    confirms: (style !== 'loop' || batch <= MAX_CONFIRMED_LOOP) && dice.chance(0.2),
   };
 }
 
@@ -176,6 +198,7 @@ function drawCache(dice: Dice, calls: CallsPlan): CachePlan {
     ...(dice.chance(0.5) && { partitionTtlMs: dice.between(1_000, 20_000) }),
     ...(dice.chance(0.2) && { commitLagMs: dice.between(500, 16_000) }),
     ...(dice.chance(0.3) && { verify: dice.between(0.01, 1) }),
+    ...(dice.chance(0.35) && { distribute: true }),
   };
   const listsOrm = dice.chance(0.3);
   return {
@@ -187,7 +210,21 @@ function drawCache(dice: Dice, calls: CallsPlan): CachePlan {
     readsAfterWrite: dice.chance(0.4) ? dice.count(1, 50) : 0,
     hasMistake: 'verify' in options && dice.chance(0.5),
     outage: dice.chance(0.25) ? drawPeriod(dice, calls) : undefined,
+    failsWrites: dice.chance(0.5),
   };
+}
+
+function drawMix(dice: Dice): MixPlan {
+  return { release: dice.pick(lastReleases(2)), instances: dice.pick(['emitter', 'listener', 'every-other']) };
+}
+
+function drawLateJoin(dice: Dice, { durationMs }: CallsPlan): LateJoinPlan {
+  return { atMs: dice.below(durationMs / 3), forMs: dice.between(1_000, 60_000), cause: dice.pick(['dns', 'network']) };
+}
+
+function drawFailures(dice: Dice, { kinds }: CallsPlan): FailuresPlan {
+  const hasRetries = kinds.includes('group') && dice.chance(0.8);
+  return { share: dice.between(0.02, 0.4), attempts: hasRetries ? dice.count(2, 5) : 1 };
 }
 
 function drawDeploy(dice: Dice, { durationMs }: CallsPlan): DeployPlan {

@@ -14,13 +14,15 @@ export class Fleet {
   readonly roles: Role[] = [];
   /** The addresses in DNS. */
   readonly listed = new Set<string>();
+  /** The longest time from a call of `close()` until its end or a kill. */
+  longestCloseMs = 0;
   private readonly unclosed = new Set<Application>();
   private readonly closings: Promise<void>[] = [];
 
   constructor(
     private readonly cluster: Cluster,
-    private readonly serviceOf: (role: Role) => ApplicationService,
-    private readonly onMissed: (application: Application) => void,
+    private readonly serviceOf: (role: Role, host: number) => ApplicationService,
+    private readonly onStart: (application: Application) => void,
   ) {}
 
   async form(plan: ClusterPlan): Promise<void> {
@@ -33,13 +35,23 @@ export class Fleet {
     await this.cluster.sleep(plan.idleMs);
   }
 
-  async start(role: Role, service = this.serviceOf(role)): Promise<Application> {
+  async start(role: Role, adapt = (service: ApplicationService) => service): Promise<Application> {
     const address = this.cluster.network.newAddress();
-    this.roles[this.cluster.hostOf(address)] = role;
     this.listed.add(address);
-    const application = await startApplication(this.cluster, service, address);
+    return this.startAt(address, role, adapt);
+  }
+
+  /** Does not list the address in DNS. */
+  async startAt(
+    address: string,
+    role: Role,
+    adapt: (service: ApplicationService) => ApplicationService,
+  ): Promise<Application> {
+    const host = this.cluster.hostOf(address);
+    this.roles[host] = role;
+    const application = await startApplication(this.cluster, adapt(this.serviceOf(role, host)), address);
     this.unclosed.add(application);
-    application.node.on('missed', () => this.onMissed(application));
+    this.onStart(application);
     return application;
   }
 
@@ -51,6 +63,7 @@ export class Fleet {
     this.closings.push(closing);
     await closing;
     application.hasExited = true;
+    if (!application.hasCrashed) this.recordEnd(application);
   }
 
   /** The library refers to open applications, which would fill the heap and meet those of later runs. */
@@ -78,8 +91,15 @@ export class Fleet {
     if (killAfterMs === 0) this.cluster.crash(old);
     void this.close(old);
     await this.cluster.sleep(killAfterMs);
-    if (!old.hasExited) this.cluster.crash(old);
+    if (!old.hasExited) {
+      this.cluster.crash(old);
+      this.recordEnd(old);
+    }
     places[place] ??= await this.startSuccessor(role);
+  }
+
+  private recordEnd({ stoppedAt }: Application): void {
+    this.longestCloseMs = Math.max(this.longestCloseMs, this.cluster.now - stoppedAt);
   }
 
   private async startSuccessor(role: Role): Promise<Application> {

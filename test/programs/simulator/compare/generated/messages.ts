@@ -1,34 +1,30 @@
 import { lastValueFrom } from 'rxjs';
-import type { Cluster, Handler, Instance } from '../../nodes/cluster.js';
+import type { Cluster, Instance } from '../../nodes/cluster.js';
 import { ANY, Deliveries } from '../../nodes/deliveries.js';
 import { type Kind, Workload } from '../../nodes/workload.js';
 import type { Figures } from '../figures.js';
+import type { Application } from './application.js';
 import type { Dice } from './dice.js';
 import type { Plan } from './plan.js';
+import { type Payload, Receivers, type SentEvent } from './receivers.js';
 
 const PROMISED_MS = 15_000;
 
-export interface Call {
+export interface Call extends Omit<SentEvent, 'senderHost' | 'sequence'> {
   readonly kind: Kind;
-  readonly pattern: string;
   readonly bytes: number;
-  readonly key: number | undefined;
 }
 
-interface Payload {
-  readonly id: number;
-  /** A plain event's id among the deliveries to slow listeners. */
-  readonly slowId?: number;
-  readonly isJob?: boolean;
-}
-
-/** Sends and handles messages of all kinds. Jobs and slow listeners are measured apart, or they would hide other delays. */
+/** Sends messages of all kinds. Jobs and slow listeners are measured apart, or they would hide other delays. */
 export class Messages {
+  readonly receivers: Receivers;
   private readonly invalidations: Workload;
   private readonly prompt: Deliveries;
   private readonly slow: Deliveries;
   private readonly jobs: Deliveries;
+  private nextSequence = 0;
   private emits = 0;
+  private failedEmits = 0;
   private waitedMs = 0;
   private silentlyLate = 0;
 
@@ -40,6 +36,7 @@ export class Messages {
     this.prompt = this.invalidations.deliveries;
     this.slow = new Deliveries(cluster);
     this.jobs = new Deliveries(cluster);
+    this.receivers = new Receivers(cluster, plan, { prompt: this.prompt, slow: this.slow, jobs: this.jobs });
   }
 
   get count(): number {
@@ -50,35 +47,21 @@ export class Messages {
     return this.prompt.isComplete && this.slow.isComplete && this.jobs.isComplete;
   }
 
-  /** The listeners start first. */
-  isSlow({ host }: Instance): boolean {
-    return host < this.plan.handlers.slowListeners;
-  }
-
-  handlers(): Handler[] {
-    const { patterns, kinds } = this.plan.calls;
-    const parts = patterns === 'ids' ? ['*'] : Array.from({ length: patterns }, (_, i) => i);
-    const all = parts.flatMap((part): Handler[] => [
-      { pattern: `plain.${part}`, handle: (data, instance) => this.handleEvent(data, instance) },
-      { pattern: `group.${part}`, queue: 'billing', handle: (data, instance) => this.handleJob(data, instance) },
-      { pattern: `request.${part}`, isRequest: true, handle: data => this.handleRequest(data) },
-    ]);
-    return all.filter(({ pattern }) => kinds.some(kind => pattern.startsWith(kind)));
-  }
-
   draw(dice: Dice): Call {
     const { kinds, sizes, patterns, keys } = this.plan.calls;
+    const { failures } = this.plan;
     const kind = dice.pick(kinds);
     return {
       kind,
       pattern: `${kind}.${dice.below(patterns === 'ids' ? 1_000_000 : patterns)}`,
       bytes: dice.pick(sizes),
       key: kind === 'group' && keys > 0 ? dice.below(keys) : undefined,
+      failingRuns: failures && dice.chance(failures.share) ? dice.count(1, failures.attempts) : 0,
     };
   }
 
   /** Resolves when the call has completed or failed. */
-  async send(sender: Instance, call: Call): Promise<void> {
+  async send(sender: Application, call: Call): Promise<void> {
     const { cluster } = this;
     if (sender.hasCrashed) return;
     if (call.kind === 'request') return this.request(sender, call);
@@ -111,6 +94,8 @@ export class Messages {
     const jobs = this.jobs.figures(this.cluster.total('groupEventsLost'));
     return {
       ...prompt,
+      ...this.receivers.figures(),
+      failedEmits: this.failedEmits,
       lost: prompt.lost + slow.lost + jobs.lost,
       lostSilently: prompt.lostSilently + slow.lostSilently + jobs.lostSilently,
       silentlyLate: this.silentlyLate,
@@ -122,19 +107,24 @@ export class Messages {
 
   private expectEvent(listeners: readonly Instance[]): Payload {
     const { cluster, prompt, slow } = this;
-    const id = prompt.expect(listeners.filter(each => !this.isSlow(each)));
-    const slowId = slow.expect(listeners.filter(each => this.isSlow(each)));
+    const id = prompt.expect(listeners.filter(each => !this.receivers.isSlow(each)));
+    const slowId = slow.expect(listeners.filter(each => this.receivers.isSlow(each)));
     cluster.network.schedule(cluster.now + PROMISED_MS, () => (this.silentlyLate += prompt.countUnaware(id)));
     return { id, slowId };
   }
 
-  private async emit(sender: Instance, { pattern, bytes, key }: Call, payload: Payload): Promise<void> {
+  private async emit(sender: Application, call: Call, payload: Payload): Promise<void> {
+    const { pattern, bytes, key } = call;
+    this.receivers.expect(payload, { ...call, senderHost: sender.host, sequence: this.nextSequence++ });
+    const client = this.plan.calls.confirms ? sender.client.forService('billing', { confirm: true }) : sender.client;
     const data = { ...payload, text: 'x'.repeat(bytes) };
-    const event = key === undefined ? data : new this.cluster.library.GwyhRecordBuilder(data).setKey(key).build();
+    const event = key === undefined ? data : new sender.service.library.GwyhRecordBuilder(data).setKey(key).build();
     try {
-      await lastValueFrom(sender.client.emit(pattern, event), { defaultValue: undefined });
+      await lastValueFrom(client.emit(pattern, event), { defaultValue: undefined });
     } catch {
-      if (!sender.hasCrashed) this.recordFailure(payload);
+      if (sender.hasCrashed) return;
+      this.failedEmits++;
+      this.recordFailure(payload);
     }
   }
 
@@ -146,21 +136,5 @@ export class Messages {
     } catch {
       this.prompt.recordFailure(id);
     }
-  }
-
-  private async handleEvent({ id, slowId }: Payload, listener: Instance): Promise<void> {
-    if (!this.isSlow(listener)) return this.prompt.recordArrival(id, listener);
-    this.slow.recordArrival(slowId!, listener);
-    await this.cluster.sleep(this.plan.handlers.slowMs);
-  }
-
-  private async handleJob({ id }: Payload, worker: Instance): Promise<void> {
-    await this.cluster.sleep(this.plan.handlers.jobMs);
-    if (!worker.hasCrashed && !worker.hasExited) this.jobs.recordArrival(id, ANY);
-  }
-
-  private async handleRequest({ id }: Payload): Promise<number> {
-    await this.cluster.sleep(this.plan.handlers.requestMs);
-    return id;
   }
 }

@@ -7,12 +7,14 @@ import type { Column, Figures } from '../figures.js';
 import { Links } from '../scenarios/links.js';
 import type { Run } from '../scenarios/measure.js';
 import type { Application, ApplicationService } from './application.js';
-import { delaysOf, limitEmitters } from './conditions.js';
+import { delaysOf, limitEmitters, limitListeners } from './conditions.js';
 import { Database, FORGOTTEN_KEY } from './database.js';
 import { Dice } from './dice.js';
 import { Fleet } from './fleet.js';
+import { LateJoinNotices } from './late-join-notices.js';
+import { Latecomer } from './latecomer.js';
 import { type Call, Messages } from './messages.js';
-import { isWithin, type Plan, type Role } from './plan.js';
+import { isCutOff, isWithin, type Plan, type Role } from './plan.js';
 
 const DNS_SAMPLE = 3;
 const LATE_CALLS = 5;
@@ -27,13 +29,16 @@ export class PlanTrial {
   private readonly fleet: Fleet;
   private readonly messages: Messages;
   private readonly database: Database | undefined;
+  private readonly latecomer: Latecomer | undefined;
   private readonly lateCalls: Call[];
+  private readonly notices = new LateJoinNotices();
   private startedAt = Infinity;
   private isOver = false;
   private missed = 0;
 
   constructor(
     library: Library,
+    private readonly mixedLibrary: Library,
     private readonly plan: Plan,
     seed: number,
   ) {
@@ -41,12 +46,14 @@ export class PlanTrial {
     this.links = new Links({ zoneOf: host => host % plan.cluster.zones, apartMs: plan.network.apartMs }, seed);
     this.cluster = new Cluster(library, this.links, seed);
     this.messages = new Messages(this.cluster, plan);
-    this.database = plan.cache && new Database(this.cluster, plan.cache, this.dice.fork());
+    this.database =
+      plan.cache && new Database(this.cluster, plan.cache, plan.calls.confirms ?? false, this.dice.fork());
     this.fleet = new Fleet(
       this.cluster,
-      role => this.serviceOf(role),
+      (role, host) => this.serviceOf(role, host),
       application => this.countMissed(application),
     );
+    this.latecomer = plan.lateJoin && new Latecomer(this.cluster, this.fleet, plan.lateJoin);
     this.lateCalls = Array.from({ length: LATE_CALLS }, () => this.messages.draw(this.dice));
   }
 
@@ -57,6 +64,7 @@ export class PlanTrial {
       await fleet.form(plan.cluster);
       links.loss = plan.network.loss;
       if (plan.limit) limitEmitters(links, plan.limit, host => fleet.roles[host] === 'emitter');
+      if (plan.downlinks) limitListeners(links, plan.downlinks);
 
       this.startedAt = cluster.now;
       cluster.warnings.length = 0;
@@ -66,6 +74,7 @@ export class PlanTrial {
         this.makeCalls(dice.fork()),
         this.useDatabase(dice.fork()),
         plan.deploy && fleet.deploy(plan.deploy),
+        this.latecomer?.run(),
       ]);
       let traffic: Figures = {};
       await drain(cluster, this.messages, () => (traffic = { ...meter(), zoneBytes: links.zoneBytes }));
@@ -79,29 +88,39 @@ export class PlanTrial {
   private connect(dice: Dice): void {
     const { cluster, links, plan } = this;
     const delayOf = delaysOf(links, plan.network);
-    const cutOff = plan.cluster.listeners - 1;
     links.route = (from, to, now) => {
-      const isCut = (from === cutOff) !== (to === cutOff) && isWithin(plan.partition, now - this.startedAt);
-      return isCut ? Infinity : delayOf(from, to, now);
+      const isCut = isCutOff(plan, from) !== isCutOff(plan, to) && isWithin(plan.partition, now - this.startedAt);
+      return isCut || this.latecomer?.blocksPath(from, to) ? Infinity : delayOf(from, to, now);
     };
     cluster.network.resolve = async name => {
       if (isIP(name)) return [name];
+      if (this.latecomer?.blocksName(name)) throw new Error('DNS is down.');
       const addresses = [...this.fleet.listed];
       return plan.cluster.isDnsSampled ? dice.sample(addresses, DNS_SAMPLE) : addresses;
     };
   }
 
-  private serviceOf(role: Role): ApplicationService {
+  private libraryOf(role: Role, host: number): Library {
+    const instances = this.plan.mix?.instances;
+    const isMixedIn = instances === role || (instances === 'every-other' && host % 2 === 0);
+    return isMixedIn && this.cluster.now < this.startedAt ? this.mixedLibrary : this.cluster.library;
+  }
+
+  private serviceOf(role: Role, host: number): ApplicationService {
     const { plan, messages } = this;
+    const library = this.libraryOf(role, host);
     const options = { strategy: plan.cluster.strategy };
-    if (role === 'bystander') return { name: 'mail', options, handlers: [{ pattern: 'mail.send', handle() {} }] };
+    if (role === 'bystander')
+      return { name: 'mail', library, options, handlers: [{ pattern: 'mail.send', handle() {} }] };
     const listens = role === 'listener' || plan.cluster.isOneService;
     return {
       name: listens ? 'billing' : 'orders',
+      library,
       options,
-      handlers: listens ? messages.handlers() : [],
+      handlers: listens ? messages.receivers.handlers() : [],
+      attempts: plan.failures?.attempts,
       concurrency: plan.handlers.concurrency,
-      cacheOptions: this.database?.cacheOptions(),
+      cacheOptions: this.database?.cacheOptions(library),
       onDeadLetter: plan.deploy?.deadLettersAt.includes(role) ? data => messages.recordFailure(data) : undefined,
       onShutdown: role === 'emitter' && plan.deploy?.lateWorkMs ? emitter => this.workLate(emitter) : undefined,
     };
@@ -132,8 +151,12 @@ export class PlanTrial {
   }
 
   private async runScript(calls: readonly Call[]): Promise<void> {
-    const { options, cacheOptions } = this.serviceOf('emitter');
-    const script = await this.fleet.start('emitter', { name: 'script', options, cacheOptions });
+    const script = await this.fleet.start('emitter', ({ library, options, cacheOptions }) => ({
+      name: 'script',
+      library,
+      options,
+      cacheOptions,
+    }));
     await Promise.all(calls.map(call => this.messages.send(script, call)));
     await this.fleet.close(script);
   }
@@ -148,26 +171,39 @@ export class PlanTrial {
 
   private async useDatabase(dice: Dice): Promise<void> {
     const { emitter, listener } = this.fleet.places;
-    await this.database?.use(dice, this.plan.calls.durationMs, () => dice.pick([...emitter, ...listener]));
+    await this.database?.use(dice, this.plan.calls.durationMs, () => {
+      const latecomers = this.latecomer ? [this.latecomer.application] : [];
+      return dice.pick([...emitter, ...listener, ...latecomers]);
+    });
   }
 
   private countMissed(application: Application): void {
-    const keepsUp = application.stoppedAt === Infinity && !this.messages.isSlow(application);
-    if (keepsUp && this.cluster.now >= this.startedAt) this.missed++;
+    const { cluster, notices } = this;
+    const { host, node } = application;
+    const createdAt = cluster.now;
+    node.on('ready', () => notices.recordJoin(host, createdAt, cluster.now));
+    node.on('missed', () => {
+      const keepsUp = application.stoppedAt === Infinity && !this.messages.receivers.isSlow(application);
+      if (!keepsUp || cluster.now < this.startedAt) return;
+      this.missed++;
+      notices.recordMissed(host, cluster.now);
+    });
   }
 
   private figures(traffic: Figures): Figures {
     const { cluster, database, plan, missed } = this;
     const findings = cluster.warnings.filter(text => text.includes(`"${FORGOTTEN_KEY}"`)).length;
+    const notices = this.notices.count(cluster.warnings);
     const figures = {
       ...this.messages.figures(),
       ...database?.figures,
       ...traffic,
       ...(plan.cache?.hasMistake && { hiddenMistakes: findings === 0 ? 1 : 0 }),
-      missed,
-      warnings: cluster.warnings.length - findings,
+      missed: missed - notices,
+      closeMs: this.fleet.longestCloseMs,
+      warnings: cluster.warnings.length - findings - notices,
     };
-    if (database?.unknownOptions.length) for (const column of OPTION_COSTS) delete figures[column];
+    if (database?.lacksOption) for (const column of OPTION_COSTS) delete figures[column];
     return figures;
   }
 }

@@ -10,10 +10,15 @@ export interface Plan {
   readonly calls: CallsPlan;
   readonly handlers: HandlersPlan;
   readonly limit?: LimitPlan;
+  /** The bytes per second that reach each of the first listeners. Only kept plans have it, in place of `limit`. */
+  readonly downlinks?: readonly number[];
   /** The last listener is cut off from all other instances. */
   readonly partition?: Period;
   readonly cache?: CachePlan;
   readonly deploy?: DeployPlan;
+  readonly mix?: MixPlan;
+  readonly lateJoin?: LateJoinPlan;
+  readonly failures?: FailuresPlan;
 }
 
 export interface Period {
@@ -63,6 +68,8 @@ export interface CallsPlan {
   readonly style: 'burst' | 'loop' | 'script';
   /** How many keys the jobs have, or 0. */
   readonly keys: number;
+  /** Whether events go to one service with `confirm`, and the database's writes confirm their invalidations. */
+  readonly confirms?: boolean;
 }
 
 export interface HandlersPlan {
@@ -84,7 +91,7 @@ export interface LimitPlan {
 
 export interface CachePlan {
   readonly options: Readonly<
-    Partial<Record<'ttlMs' | 'staleMs' | 'partitionTtlMs' | 'commitLagMs' | 'verify', number>>
+    Partial<Record<'ttlMs' | 'staleMs' | 'partitionTtlMs' | 'commitLagMs' | 'verify', number> & { distribute: boolean }>
   >;
   /** Whether the module's `transactions` lists an ORM. */
   readonly listsOrm: boolean;
@@ -98,6 +105,8 @@ export interface CachePlan {
   readonly hasMistake: boolean;
   /** The database fails. */
   readonly outage?: Period;
+  /** Whether the outage also stops the writes, so that they invalidate nothing. */
+  readonly failsWrites?: boolean;
 }
 
 export interface DeployPlan {
@@ -112,6 +121,34 @@ export interface DeployPlan {
   /** How long a shutdown hook of an emitter goes on making calls. */
   readonly lateWorkMs: number;
   readonly deadLettersAt: readonly Role[];
+}
+
+/** Some of the first instances run this release, whichever build is measured. A deploy upgrades them. */
+export interface MixPlan {
+  readonly release: string;
+  readonly instances: 'emitter' | 'listener' | 'every-other';
+}
+
+/** A further listener starts at `atMs`, and finds no other instance for `forMs`. */
+export interface LateJoinPlan extends Period {
+  readonly cause: 'dns' | 'network';
+}
+
+export interface FailuresPlan {
+  /** The share of events and jobs whose handlers throw, a job's on one or more of its attempts. */
+  readonly share: number;
+  readonly attempts: number;
+}
+
+/** Whether the network neither drops nor reorders datagrams. */
+export function hasHealthyNetwork({ network, limit, downlinks, partition, lateJoin }: Plan): boolean {
+  const keepsOrder = network.reordering === 0 && (network.jitterMs === 0 || network.isJitterQueued);
+  return keepsOrder && network.loss === 0 && !limit && !downlinks && !partition && lateJoin?.cause !== 'network';
+}
+
+/** Whether the plan's partition cuts this host off at some time. */
+export function isCutOff({ partition, cluster }: Plan, host: number): boolean {
+  return partition !== undefined && host === cluster.listeners - 1;
 }
 
 export function isWithin(period: Period | undefined, ms: number): boolean {

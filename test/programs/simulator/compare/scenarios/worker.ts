@@ -1,16 +1,17 @@
-/** Runs scenarios on one compiled `lib` folder, in a process of its own. */
+/** Runs scenarios on one compiled `lib` folder, in a process of its own. A second folder is the release to mix in. */
 import { pathToFileURL } from 'node:url';
 import { loadLibrary } from '../../nodes/library.js';
-import { drawPlan } from '../generated/draw-plan.js';
 import { PlanTrial } from '../generated/plan-trial.js';
 import type { ScenarioId } from '../runner.js';
 import { SCENARIOS } from './index.js';
 import { measure, type Run } from './measure.js';
 
-const library = await loadLibrary(pathToFileURL(`${process.argv[2]}/`));
+const [ownFolder, mixedFolder = ownFolder] = process.argv.slice(2);
+const library = await loadLibrary(pathToFileURL(`${ownFolder}/`));
+const mixedLibrary = await loadLibrary(pathToFileURL(`${mixedFolder}/`));
 
 function run(id: ScenarioId, seed: number): Promise<Run> {
-  if (typeof id === 'number') return new PlanTrial(library, drawPlan(id), seed).run();
+  if (typeof id !== 'string') return new PlanTrial(library, mixedLibrary, id, seed).run();
   const scenario = SCENARIOS.find(each => each.name === id)!;
   return measure(library, scenario, seed);
 }

@@ -1,0 +1,165 @@
+import type {
+  CachePlan,
+  CallsPlan,
+  ClusterPlan,
+  DeployPlan,
+  HandlersPlan,
+  NetworkPlan,
+  Plan,
+} from './generated/plan.js';
+
+interface KeptPlan {
+  /** The regression that the plan catches. */
+  readonly reason: string;
+  readonly plan: Plan;
+}
+
+const CLUSTER: ClusterPlan = {
+  emitters: 1,
+  listeners: 2,
+  bystanders: 0,
+  isOneService: false,
+  zones: 1,
+  strategy: 'nearest',
+  isDnsSampled: false,
+  idleMs: 3_000,
+};
+const NETWORK: NetworkPlan = {
+  localMs: 0.5,
+  apartMs: 20,
+  jitterMs: 0,
+  isJitterQueued: false,
+  reordering: 0,
+  reorderingMs: 0,
+  loss: 0,
+};
+const CALLS: CallsPlan = {
+  kinds: ['plain'],
+  sizes: [200],
+  patterns: 1,
+  count: 20,
+  durationMs: 2_000,
+  batch: 1,
+  style: 'burst',
+  keys: 0,
+};
+const HANDLERS: HandlersPlan = { slowListeners: 0, slowMs: 0, jobMs: 0, requestMs: 0 };
+const CACHE: CachePlan = {
+  options: {},
+  listsOrm: true,
+  rows: 4,
+  loadMs: 5,
+  commitMs: 0,
+  readsAfterWrite: 0,
+  hasMistake: false,
+};
+const DEPLOY: DeployPlan = {
+  atMs: 2_000,
+  order: ['emitter'],
+  gapMs: 500,
+  surges: false,
+  killAfterMs: 30_000,
+  lateWorkMs: 0,
+  deadLettersAt: [],
+};
+const BASE: Plan = { cluster: CLUSTER, network: NETWORK, calls: CALLS, handlers: HANDLERS };
+const CACHE_BASE: Plan = { ...BASE, calls: { ...CALLS, kinds: ['cache'], durationMs: 60_000 } };
+const KEYED_BACKLOG: Plan = {
+  ...BASE,
+  calls: { ...CALLS, kinds: ['group'], keys: 2 },
+  handlers: { ...HANDLERS, jobMs: 2_900 },
+};
+
+/** One plan for each kind of regression. They are written out, so that a change of the ranges leaves them alone. */
+export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
+  duplicates: {
+    reason: 'Events, jobs or requests run twice.',
+    plan: {
+      ...BASE,
+      network: { ...NETWORK, loss: 0.05 },
+      calls: { ...CALLS, kinds: ['plain', 'group', 'request'], count: 90 },
+    },
+  },
+  'keyed-order': {
+    reason: 'The jobs of a key lose their order, also across retries and a deploy of the workers.',
+    plan: {
+      ...KEYED_BACKLOG,
+      failures: { share: 0.2, attempts: 3 },
+      deploy: { ...DEPLOY, order: ['listener'], surges: true },
+    },
+  },
+  'service-order': {
+    reason: 'The plain events for a service overtake its jobs, as in 0.6.0.',
+    plan: {
+      ...BASE,
+      calls: { ...CALLS, kinds: ['plain', 'group'], sizes: [200, 30_000], count: 40, batch: 10, confirms: true },
+    },
+  },
+  'early-leave': {
+    reason: 'The node leaves after its grace period, and a slow shutdown hook loses its events, as in 0.9.0.',
+    plan: { ...BASE, deploy: { ...DEPLOY, lateWorkMs: 20_000 } },
+  },
+  'late-hand-over': {
+    reason: 'An emitter that stores dead letters holds its jobs for 20 s, and a kill loses them, as in 0.9.0.',
+    plan: { ...KEYED_BACKLOG, deploy: { ...DEPLOY, killAfterMs: 8_000, deadLettersAt: ['emitter'] } },
+  },
+  'given-up-jobs': {
+    reason: 'A closing emitter gives up jobs that its workers could run, as in 0.7.0.',
+    plan: {
+      ...KEYED_BACKLOG,
+      handlers: { ...HANDLERS, jobMs: 5_000 },
+      deploy: { ...DEPLOY, deadLettersAt: ['emitter'] },
+    },
+  },
+  'rate-probe': {
+    reason: 'A sender takes random loss for congestion, and delays events by seconds, as in 0.9.0.',
+    plan: {
+      ...BASE,
+      cluster: { ...CLUSTER, listeners: 1, zones: 2 },
+      network: { ...NETWORK, jitterMs: 0.8, reordering: 0.008, reorderingMs: 17, loss: 0.147 },
+      calls: { ...CALLS, sizes: [88_000], count: 87, batch: 2 },
+    },
+  },
+  'slow-listener': {
+    reason: 'A listener behind a slow link makes a healthy one raise "missed", as in 0.9.0.',
+    plan: {
+      ...BASE,
+      network: { ...NETWORK, localMs: 10 },
+      calls: { ...CALLS, sizes: [10_000], count: 100, durationMs: 70_000, batch: 3 },
+      handlers: { ...HANDLERS, slowListeners: 1 },
+      downlinks: [4_300, 30_000],
+    },
+  },
+  'sampled-dns': {
+    reason: 'DNS that answers with a sample ends "partitionTtlMs" during a partition, as in 0.9.0.',
+    plan: {
+      ...CACHE_BASE,
+      cluster: { ...CLUSTER, listeners: 5, isDnsSampled: true },
+      calls: { ...CACHE_BASE.calls, durationMs: 150_000 },
+      partition: { atMs: 1_000, forMs: 150_000 },
+      cache: { ...CACHE, options: { ttlMs: 600_000, partitionTtlMs: 2_000 }, listsOrm: false, rows: 20 },
+    },
+  },
+  'reads-after-write': {
+    reason: 'A handler that has invalidated a key loads it for every read, as in 0.9.0.',
+    plan: { ...CACHE_BASE, cache: { ...CACHE, readsAfterWrite: 30 } },
+  },
+  'failed-recheck': {
+    reason: 'A recheck ignores "staleMs" while the database is down, as in 0.9.0.',
+    plan: {
+      ...CACHE_BASE,
+      calls: { ...CACHE_BASE.calls, durationMs: 20_000 },
+      cache: {
+        ...CACHE,
+        options: { staleMs: 300_000, commitLagMs: 16_000 },
+        rows: 2,
+        outage: { atMs: 8_000, forMs: 20_000 },
+        failsWrites: true,
+      },
+    },
+  },
+  'hidden-mistake': {
+    reason: '"verify" misses a stale list that other writes invalidate, as in 0.9.0.',
+    plan: { ...CACHE_BASE, cache: { ...CACHE, options: { verify: 1 }, hasMistake: true } },
+  },
+};
