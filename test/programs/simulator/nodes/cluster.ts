@@ -21,6 +21,7 @@ export interface Service {
   readonly handlers?: readonly Handler[];
   readonly concurrency?: number;
   readonly hasCache?: boolean;
+  readonly distributes?: boolean;
   readonly options?: ConstructorParameters<typeof GwyhNode>[0];
 }
 

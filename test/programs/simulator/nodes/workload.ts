@@ -24,6 +24,11 @@ export async function drain(
   } while (!deliveries.isComplete && cluster.now < progressAt + GIVE_UP_MS);
 }
 
+/** Loads locally, because a fetch from another replica would count as part of the invalidation's delay. */
+function fillEntry({ cache, service }: Instance, key: string, value: number): Promise<number> {
+  return cache!.wrap(key, () => value, service.distributes ? { distribute: false } : undefined);
+}
+
 /** Sends and handles messages of one kind, and measures their delivery. */
 export class Workload {
   readonly deliveries: Deliveries;
@@ -84,7 +89,7 @@ export class Workload {
 
   private async invalidate(id: number, sender: Instance, holders: readonly Instance[]): Promise<void> {
     const key = `product:${id}`;
-    await Promise.all(holders.map(({ cache }) => cache!.wrap(key, () => id)));
+    await Promise.all(holders.map(holder => fillEntry(holder, key, id)));
     void this.watchEntry(id, key, new Set(holders));
     await sender.cache!.invalidate(key);
   }

@@ -16,8 +16,8 @@ export const FORGOTTEN_KEY = 'list';
 /** A table that applications write, and read through their caches. */
 export class Database {
   readonly figures = { loads: 0, failedReads: 0, stalenessMs: 0 };
-  /** Whether the measured build lacks a planned option. */
-  readonly lacksOption: boolean;
+  /** The planned options that the measured build does not have. */
+  readonly unknownOptions: string[];
   /** The times of each row's commits. A row's value is their number. */
   private readonly commits: number[][];
   private startedAt = 0;
@@ -29,7 +29,8 @@ export class Database {
     private readonly verifyDice: Dice,
   ) {
     this.commits = Array.from({ length: plan.rows }, () => []);
-    this.lacksOption = Object.entries(plan.options).some(option => !hasOption(cluster.library, option));
+    const known = this.cacheOptions(cluster.library);
+    this.unknownOptions = Object.keys(plan.options).filter(name => !(name in known));
   }
 
   cacheOptions(library: Library): GwyhCacheModuleOptions {

@@ -113,6 +113,7 @@ export class PlanTrial {
     if (role === 'bystander')
       return { name: 'mail', library, options, handlers: [{ pattern: 'mail.send', handle() {} }] };
     const listens = role === 'listener' || plan.cluster.isOneService;
+    const cacheOptions = this.database?.cacheOptions(library);
     return {
       name: listens ? 'billing' : 'orders',
       library,
@@ -120,7 +121,8 @@ export class PlanTrial {
       handlers: listens ? messages.receivers.handlers() : [],
       attempts: plan.failures?.attempts,
       concurrency: plan.handlers.concurrency,
-      cacheOptions: this.database?.cacheOptions(library),
+      cacheOptions,
+      distributes: cacheOptions?.distribute === true,
       onDeadLetter: plan.deploy?.deadLettersAt.includes(role) ? data => messages.recordFailure(data) : undefined,
       onShutdown: role === 'emitter' && plan.deploy?.lateWorkMs ? emitter => this.workLate(emitter) : undefined,
     };
@@ -151,11 +153,12 @@ export class PlanTrial {
   }
 
   private async runScript(calls: readonly Call[]): Promise<void> {
-    const script = await this.fleet.start('emitter', ({ library, options, cacheOptions }) => ({
+    const script = await this.fleet.start('emitter', ({ library, options, cacheOptions, distributes }) => ({
       name: 'script',
       library,
       options,
       cacheOptions,
+      distributes,
     }));
     await Promise.all(calls.map(call => this.messages.send(script, call)));
     await this.fleet.close(script);
@@ -192,6 +195,8 @@ export class PlanTrial {
 
   private figures(traffic: Figures): Figures {
     const { cluster, database, plan, missed } = this;
+    // The traffic of `distribute` can change every column, so a build without it sets no standard.
+    if (database?.unknownOptions.includes('distribute')) return {};
     const findings = cluster.warnings.filter(text => text.includes(`"${FORGOTTEN_KEY}"`)).length;
     const notices = this.notices.count(cluster.warnings);
     const figures = {
@@ -203,7 +208,7 @@ export class PlanTrial {
       closeMs: this.fleet.longestCloseMs,
       warnings: cluster.warnings.length - findings - notices,
     };
-    if (database?.lacksOption) for (const column of OPTION_COSTS) delete figures[column];
+    if (database?.unknownOptions.length) for (const column of OPTION_COSTS) delete figures[column];
     return figures;
   }
 }
