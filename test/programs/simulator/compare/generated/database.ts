@@ -108,7 +108,8 @@ export class Database {
 function hasOption(library: Library, [name, value]: [string, unknown]): boolean {
   const { GwyhCache, GwyhNode, GwyhOptionsError, VirtualNetwork } = library;
   try {
-    void new GwyhCache(new GwyhNode({ network: new VirtualNetwork() }), { [name]: value });
+    const logger = { log() {}, warn() {}, error() {} };
+    void new GwyhCache(new GwyhNode({ network: new VirtualNetwork(), logger }), { logger, [name]: value });
     return true;
   } catch (error) {
     if (error instanceof GwyhOptionsError && error.option === name) return false;
