@@ -140,10 +140,6 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
       cache: { ...CACHE, options: { ttlMs: 600_000, partitionTtlMs: 2_000 }, listsOrm: false, rows: 20 },
     },
   },
-  'reads-after-write': {
-    reason: 'A handler that has invalidated a key loads it for every read, as in 0.9.0.',
-    plan: { ...CACHE_BASE, cache: { ...CACHE, readsAfterWrite: 30 } },
-  },
   'failed-recheck': {
     reason: 'A recheck ignores "staleMs" while the database is down, as in 0.9.0.',
     plan: {
