@@ -302,6 +302,11 @@ export class GwyhEngine {
     return this.coordinator.readiness.isReady;
   }
 
+  /** See `Readiness.linkedSince`. */
+  get linkedSince(): number {
+    return this.coordinator.readiness.linkedSince;
+  }
+
   /** Whether the member list has been compared with that of each link. A node can be ready before that. */
   get areMembersInSync(): boolean {
     return this.coordinator.membership.linksOutOfSync.length === 0;

@@ -17,7 +17,8 @@ export const READY_TIMEOUT_MS = 5_000;
 export class Readiness {
   isReady = false;
   wasEverReady = false;
-  private waitsSince = Infinity;
+  /** Since when the node has had a feed and a subscriber, or Infinity. */
+  linkedSince = Infinity;
   private readonly timer = new Timer(now => this.update(now));
 
   constructor(
@@ -42,13 +43,13 @@ export class Readiness {
 
   private evaluate(now: number): boolean {
     if (!this.isLinked) {
-      this.waitsSince = Infinity;
+      this.linkedSince = Infinity;
       this.context.timers.cancel(this.timer);
       return false;
     }
     if (this.isReady) return true;
-    this.waitsSince = Math.min(this.waitsSince, now);
-    const deadline = this.waitsSince + READY_TIMEOUT_MS;
+    this.linkedSince = Math.min(this.linkedSince, now);
+    const deadline = this.linkedSince + READY_TIMEOUT_MS;
     const answers = this.seeds.answersUntil(now);
     if (now >= deadline || this.hasReadyLinks() || (now >= answers && !this.hasReadyPeer())) return true;
     this.context.timers.set(this.timer, now < answers ? Math.min(answers, deadline) : deadline);

@@ -34,8 +34,8 @@ export class LateJoin {
   }
 
   /** Call again if the first instance has turned out to be a visitor. */
-  joined(instances: readonly Member[]): void {
-    this.joinedAt = this.clock.now();
+  joined(instances: readonly Member[], at: number): void {
+    this.joinedAt = at;
     for (const member of instances) this.memberSeen(member);
   }
 

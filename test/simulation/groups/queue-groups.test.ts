@@ -188,7 +188,7 @@ describe('a group that the emitter does not know yet', () => {
     cluster.network.heal();
     await cluster.network.run(30_000);
     expect(late.node.metrics().groupEventsLost).toBe(2);
-    expect(cluster.complaints.filter(line => line.includes('Queue group')).sort()).toEqual([
+    expect(cluster.warnings.filter(line => line.includes('Queue group')).sort()).toEqual([
       expect.stringContaining('Queue group "job": 1 event'),
       expect.stringContaining('Queue group "user.created": 1 event'),
     ]);

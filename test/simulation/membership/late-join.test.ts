@@ -93,6 +93,19 @@ describe('a first join', () => {
     expect([cache.has('before'), cache.has('after'), cache.stats().flushes]).toEqual([false, true, 1]);
   });
 
+  it('raises nothing if connected instances wait 5 s for each other to be ready', async () => {
+    let slowStarts = 0;
+    for (let seed = 1; seed <= 5; seed++) {
+      const cluster = new NodeCluster(seed);
+      await Promise.all(Array.from({ length: 5 }, () => cluster.start({ peers: '10.0.0.1', subscriptions: 1 })));
+      await cluster.network.run(5_000);
+      if (!cluster.isWhole) slowStarts++;
+      await cluster.network.run(5_000);
+      expect([cluster.isWhole, cluster.missed]).toEqual([true, []]);
+    }
+    expect(slowStarts).toBeGreaterThan(0);
+  });
+
   it('raises nothing in a mass start of 100 instances', async () => {
     const cluster = new NodeCluster(1, { conditions: { latencyMs: 2, jitterMs: 2, loss: 0.01 } });
     await Promise.all(Array.from({ length: 100 }, () => cluster.start({ peers: DNS_NAME })));
