@@ -48,7 +48,8 @@ export const ALLOWED_DIFFERENCES = [
   },
   {
     page: TRANSACTIONS,
-    sentence: 'A long, unfollowed transaction at REPEATABLE READ can store a row that others have changed since.',
+    sentence:
+      'A long, unfollowed transaction at REPEATABLE READ can store a row that another connection has changed since.',
     read: (read, run) =>
       run.reads.some(
         each =>
@@ -56,7 +57,9 @@ export const ALLOWED_DIFFERENCES = [
           each.row === read.row &&
           each.possible.has(read.value) &&
           each.startedAt <= read.endedAt &&
-          each.call !== read.call,
+          each.transaction !== read.transaction &&
+          run.database.committedAt.get(read.value) <= each.startedAt &&
+          writesBefore(read, run).some(write => write.transaction !== each.transaction),
       ),
   },
   {
