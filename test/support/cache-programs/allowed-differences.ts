@@ -90,6 +90,12 @@ export const ALLOWED_DIFFERENCES = [
     hang: run => run.transactions.some(({ isFollowed }) => !isFollowed),
   },
   {
+    page: GUIDE,
+    sentence: 'If ten such transactions hold all ten connections, they wait forever. That also happens without a cache',
+    // Only their timing has saved the concurrent calls without a cache.
+    hang: run => run.program.copies.length > 0 && run.exhaustsPool,
+  },
+  {
     page: 'guides/cache-verify.md',
     sentence: "If an entry's first check differs, the loader runs again to recognize values such as random ids.",
     // Each write can make a row and the page differ, on both instances.

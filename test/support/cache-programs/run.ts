@@ -36,6 +36,10 @@ export class Run {
   readonly errors = [];
   readonly database: Database;
   hasEnded = false;
+  /** Whether transactions that need a second connection even without a cache hold a whole pool in the end. */
+  exhaustsPool = false;
+  /** The contexts that hold a connection, and whose running step needs another. */
+  private readonly needingSecond = new Set();
   private readonly bystanders = [];
 
   constructor(
@@ -92,6 +96,10 @@ export class Run {
       .then(() => Promise.all(this.bystanders))
       .then(() => (hasEnded = true));
     this.hasEnded = await network.runUntil(() => hasEnded, HANG_MS);
+    this.exhaustsPool = instances.some(instance => {
+      const contexts = [...this.needingSecond].filter(({ call }) => call.instance === instance);
+      return new Set(contexts.map(({ transaction }) => transaction)).size >= this.program.poolSize;
+    });
     for (const { dataSource } of instances) dataSource.pool.removeLimit();
     await network.until(running);
   }
@@ -142,7 +150,9 @@ export class Run {
     const peek = () => reads.forEach(({ row, possible }) => possible.add(manager.peek(row)));
     peek();
     this.database.onCommit.add(peek);
+    if (manager !== context.manager) this.needingSecond.add(context);
     const values = await this.find(key, call.cache, row => manager.select(row, ms));
+    this.needingSecond.delete(context);
     this.database.onCommit.delete(peek);
     for (const read of reads)
       this.reads.push({ ...read, value: values[read.row], call, place, transaction, endedAt: this.now });
@@ -223,11 +233,13 @@ export class Run {
       callback: () => manager.transaction(isolation, work),
       wrapped: () => call.cache.transaction(forms.manual),
     };
+    if (manager !== context.manager) this.needingSecond.add(context);
     try {
       await forms[form]();
     } catch (error) {
       if (error !== rollback || end === 'throw') throw error;
     } finally {
+      this.needingSecond.delete(context);
       own.endedAt = this.now;
     }
   }
