@@ -1,9 +1,6 @@
 import { types } from 'node:util';
 import { digestOf } from '../base/invalidation.js';
-import { type ClassList, isOwnConstructor } from './class-list.js';
-
-/** A `#private` member as it is written, and as TypeScript and SWC compile it for older targets. */
-const PRIVATE_MEMBER = /\bthis\.#|__classPrivateField|_class_private_field/;
+import { type ClassList, isOwnConstructor, PRIVATE_MEMBER } from './class-list.js';
 
 const classNames = new WeakMap<object, string>();
 

@@ -20,6 +20,16 @@ class Account {
   }
 }
 
+/** As esbuild compiles a #private field for older targets. */
+const balances = new WeakMap();
+// oxlint-disable-next-line no-underscore-dangle
+const __privateAdd = (object, field, value) => field.set(object, value);
+class CompiledAccount {
+  constructor(balance = 0) {
+    __privateAdd(this, balances, balance);
+  }
+}
+
 /** As in decimal.js, the instance has the constructor, and the prototype has none. */
 function Decimal(digits) {
   this.constructor = Decimal;
@@ -81,6 +91,12 @@ it('a reader loads for itself if its revive changes plain data', async () => {
   const { cluster, caches } = await startFleet();
   await cluster.outcome(caches[0].wrap('a', () => ({ name: 'plain' })));
   expect(await cluster.outcome(caches[1].wrap('a', () => new User(), { revive: userWith }))).toEqual(new User());
+});
+
+it('a value with a compiled #private field stays local despite revive', async () => {
+  const { readInTurn } = await startFleet();
+  const accounts = await readInTurn('a', () => new CompiledAccount(5), { revive: () => new CompiledAccount() });
+  expect(accounts.map(account => balances.get(account))).toEqual([5, 5, 5]);
 });
 
 it.each([
