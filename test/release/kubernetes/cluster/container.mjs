@@ -5,6 +5,14 @@ import { IMAGE, NODE_PREFIX } from './host.mjs';
 import { pathInPod } from './pod-files.mjs';
 import { shell, startLogged } from './programs.mjs';
 
+const IMAGE_ENVIRONMENT = {
+  PATH: `${NODE_PREFIX}/bin:/usr/bin:/bin`,
+  NODE_ENV: 'production',
+  NO_COLOR: '1',
+  // Node.js looks for this file where it was installed, and exits if the pod's user may not enter that folder.
+  OPENSSL_CONF: '/dev/null',
+};
+
 /** Runs the application as PID 1 in namespaces of its own, as the manifest's user. */
 export class Container {
   #spec;
@@ -17,7 +25,7 @@ export class Container {
   constructor(podName, spec, environment) {
     const { runAsUser, fsGroup } = spec.securityContext;
     this.#spec = spec;
-    this.#env = { PATH: `${NODE_PREFIX}/bin:/usr/bin:/bin`, NODE_ENV: 'production', NO_COLOR: '1', ...environment };
+    this.#env = { ...IMAGE_ENVIRONMENT, ...environment };
     this.#asUser = `setpriv --reuid ${runAsUser} --regid ${fsGroup} --clear-groups`;
     const script = `
       mount --bind ${pathInPod(podName, '/etc')} /etc
