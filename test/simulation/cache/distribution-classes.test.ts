@@ -20,6 +20,13 @@ class Account {
   }
 }
 
+class MinifiedAccount {
+  #$ = 0;
+  get balance() {
+    return this.#$;
+  }
+}
+
 /** As esbuild compiles a #private field for older targets. */
 const balances = new WeakMap();
 // oxlint-disable-next-line no-underscore-dangle
@@ -102,6 +109,7 @@ it('a value with a compiled #private field stays local despite revive', async ()
 it.each([
   [/".roles\[1\]" is an instance of "Admin". Add .*"classes"/, { roles: [new Role(), new Admin()] }],
   [/".account" is an instance of "Account", which has #private/, { account: new Account() }],
+  [/"MinifiedAccount", which has #private/, { account: new MinifiedAccount() }, [User, MinifiedAccount]],
   [/".all" is an instance of "Registry", which has .*built-in/, { all: new Registry() }],
   [/".price" is an instance of "Decimal". Add/, { price: new Decimal([1]) }, [User]],
   [/".save" is a function/, { save() {} }],
