@@ -42,6 +42,8 @@ export class Closing implements HandOverHost {
   readonly awaitedAdopters: AwaitedAdopters;
   /** While set, the events that this node runs itself stay as they are, so that a failure is still reported. */
   awaitsOwnHandlers = true;
+  /** The same for the copies of an event for plain handlers, which no member can adopt. */
+  awaitsReplicas = true;
   /** The attempts whose members were asked to keep them. */
   private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
   /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
@@ -160,6 +162,7 @@ export class Closing implements HandOverHost {
     const isOwn = member.id === this.parts.messenger.self.id;
     if (isOwn && this.awaitsOwnHandlers) return;
     const mayMove = event.route.query.member === undefined;
+    if (!mayMove && this.awaitsReplicas) return;
     // If this node is killed while it waits, the member adopts the event without a hand-over.
     if (!isOwn) this.introductions.sendTo(member.id);
     if (mayMove && (isOwn ? event.state !== 'sent' : this.awaitsReturn(attempt, now))) {

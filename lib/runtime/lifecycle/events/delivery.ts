@@ -158,18 +158,24 @@ export class Delivery {
     this.groupReceiver.beginDrain();
   }
 
-  /** Takes no more events for groups and services, and has members confirm this node's own. */
-  beginHandOver(): void {
+  /** Takes no more events for groups and services. */
+  closeReceivers(): void {
     this.serviceReceiver.close();
     this.groupReceiver.close();
     this.groupSender.closing.awaitsOwnHandlers = false;
+  }
+
+  /** For a node that is about to leave: has members confirm its events, and no longer awaits their outcomes. */
+  beginHandOver(): void {
+    this.closeReceivers();
+    this.outcomes.beginHandOver();
+    this.groupSender.closing.awaitsReplicas = false;
     this.beginEarlyHandOver();
   }
 
-  /** The same while this node's handlers still take events, and keep those that they have. */
+  /** For a node that may live on: passes on only the events that another member can answer for. */
   beginEarlyHandOver(): void {
     this.failedEmitters.joinTimes.stopWaiting();
-    this.outcomes.beginHandOver();
     this.groups.beginClose();
     this.groupSender.beginHandOver();
   }
