@@ -195,7 +195,7 @@ export class LoadingCache implements Subscriber, LoadParts {
   private findHit(entry: Entry | undefined, read: Read, scope: Scope): Entry | undefined {
     if (scope.transaction !== undefined) return this.findHitIn(scope.transaction, entry, read);
     if (entry === undefined) return undefined;
-    if (this.entries.isUsable(entry)) return this.distribution?.isTooOldToShare(entry, read, scope) ? undefined : entry;
+    if (this.entries.isUsable(entry)) return entry;
     if (!this.entries.isUsableAfterFailure(entry)) this.entries.table.delete(read.slot);
     return undefined;
   }

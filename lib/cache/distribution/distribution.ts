@@ -4,16 +4,14 @@ import { internalsOf } from '../../runtime/node-internals.js';
 import { maxLoads } from '../base/cache-options.js';
 import { CACHE_NAMESPACE } from '../base/invalidation.js';
 import type { EntryStore } from '../entries/entry-store.js';
-import type { Entry } from '../entries/entry-table.js';
 import type { Read } from '../entries/read.js';
 import { ValueCodec } from '../values/value-codec.js';
 import type { Scope } from '../writing/scope.js';
 import { type CacheParts, Fetch, type FetchParts } from './fetch.js';
 import { Home } from './home.js';
 import { Homes } from './homes.js';
-import { instantOf } from './instant.js';
 import { Replicas } from './replicas.js';
-import { UnsharedLog, type UnsharedReason } from './unshared-log.js';
+import { UnsharedLog } from './unshared-log.js';
 import { Validity } from './validity.js';
 
 /** A larger value could take longer to arrive than a reader waits for its home. */
@@ -28,7 +26,7 @@ export class Distribution implements FetchParts {
   readonly maxOfferBytes: number;
   readonly validity: Validity;
   readonly unshared: UnsharedLog;
-  readonly localIds: LRUCache<string, UnsharedReason>;
+  readonly localIds: LRUCache<string, true>;
   readonly home: Home;
   private readonly replicas: Replicas;
   private readonly stopServing: (() => void) | undefined;
@@ -71,17 +69,6 @@ export class Distribution implements FetchParts {
     if (home === undefined) return undefined;
     if (this.cache.node.instance.service === UNKNOWN_SERVICE) return this.unshared.record('no-service', read);
     return new Fetch(this, read, home);
-  }
-
-  /**
-   * Whether a loader that runs for all replicas must load an inner entry again. A busy key is loaded right after its
-   * invalidation. A minute later, clocks may have drifted by more than that, so the others would refuse the outer value.
-   */
-  isTooOldToShare({ bases }: Entry, read: Read, scope: Scope): boolean {
-    if (!scope.dependencies?.isForReplicas || !read.settings.distribute || bases === undefined) return false;
-    // The last such load has failed, or has not helped.
-    if (this.localIds.has(read.id)) return false;
-    return this.validity.wouldRefuse(bases, instantOf(this.cache.node));
   }
 
   close(): void {

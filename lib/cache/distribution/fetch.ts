@@ -39,7 +39,7 @@ export interface FetchParts {
   readonly validity: Validity;
   readonly unshared: UnsharedLog;
   /** The keys whose last load gave nothing to share. Waiting for another replica's load would only delay them. */
-  readonly localIds: LRUCache<string, UnsharedReason>;
+  readonly localIds: LRUCache<string, true>;
 }
 
 /** One miss with `distribute`: asks the key's home, and offers it the value if this replica has had to load. */
@@ -62,18 +62,13 @@ export class Fetch {
     this.earliestStart = parts.validity.earliestStart([keyTag(read.id), ...read.tags], this.miss);
   }
 
-  /** Whether the value of the reader's own loader is likely to travel, now or after its next load. */
-  get mayOffer(): boolean {
-    const lastReason = this.parts.localIds.get(this.read.id);
-    return this.loadStart !== undefined && lastReason !== 'size' && lastReason !== 'class';
-  }
-
   /** Resolves with undefined if the caller must run its loader. */
   async run(since: Moment): Promise<LoadOutcome | undefined> {
     const { cache, localIds, unshared } = this.parts;
     const result = localIds.has(this.read.id) ? 'load' : await this.askHome(since);
     if (typeof result === 'object') return result;
-    this.isRacing = result === 'slow-load';
+    // A loader that loses outlives its caller, which only a timeout allows.
+    this.isRacing = result === 'slow-load' && this.read.settings.loadTimeoutMs < Infinity;
     if (result === 'load') this.loadStart = instantOf(cache.node);
     else unshared.record(result, this.read, result === 'class' ? OTHER_CODE : undefined);
     return undefined;
@@ -122,7 +117,7 @@ export class Fetch {
     if (this.loadStart === undefined) return;
     this.loadStart = undefined;
     this.lease?.end();
-    this.parts.localIds.set(this.read.id, reason);
+    this.parts.localIds.set(this.read.id, true);
     this.parts.unshared.record(reason, this.read, obstacle);
   }
 

@@ -1,10 +1,9 @@
 import type { BusClient } from '../bus/bus-client.js';
-import type { Basis } from '../entries/basis.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import type { RecentInvalidations } from '../entries/recent-invalidations.js';
 import type { Instant } from './instant.js';
 import type { ValueHeader } from './messages.js';
-import { asReceived, basesOf } from './value-header.js';
+import { basesOf } from './value-header.js';
 
 type Deadlines = Required<Pick<LoadOutcome, 'expiresAt' | 'trustedUntil' | 'recheckAt'>>;
 
@@ -29,26 +28,11 @@ export class Validity {
 
   /** Undefined if a local load from `start` would not have served the miss. */
   judge(id: string, header: ValueHeader, start: Instant, miss: Instant): Deadlines | undefined {
-    const sent = {
-      expiresAt: start.processAt + header.freshUntilMs,
-      trustedUntil: start.nodeAt + header.trustedUntilMs,
-      recheckAt: start.processAt + header.recheckMs,
-    };
-    return this.tighten(sent, basesOf(id, header, start), start, miss);
-  }
-
-  /** Whether a replica that has seen the same invalidations would refuse a value that is built from these loads now. */
-  wouldRefuse(bases: readonly Basis[], now: Instant): boolean {
-    const unlimited = { expiresAt: Infinity, trustedUntil: Infinity, recheckAt: Infinity };
-    const received = bases.map(basis => asReceived(basis, now));
-    return this.tighten(unlimited, received, now, now) === undefined;
-  }
-
-  private tighten(deadlines: Deadlines, bases: readonly Basis[], start: Instant, miss: Instant): Deadlines | undefined {
     const { client, recent } = this;
-    const { expiresAt } = deadlines;
-    let { trustedUntil, recheckAt } = deadlines;
-    for (const { tags, startedAt, handlerStartedAt, sourceLagMs } of bases) {
+    const expiresAt = start.processAt + header.freshUntilMs;
+    let trustedUntil = start.nodeAt + header.trustedUntilMs;
+    let recheckAt = start.processAt + header.recheckMs;
+    for (const { tags, startedAt, handlerStartedAt, sourceLagMs } of basesOf(id, header, start)) {
       if (startedAt <= this.earliestStart(tags, miss)) return undefined;
       if (client.freshness.hasOutlived({ at: startedAt }, this.partitionTtlMs)) return undefined;
       trustedUntil = Math.min(trustedUntil, recent.trustedUntil(tags, startedAt, sourceLagMs));

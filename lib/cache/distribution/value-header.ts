@@ -63,11 +63,6 @@ export function basesOf(id: string, header: ValueHeader, start: Instant): Basis[
   return [{ ...own, tags: [keyTag(id), ...own.tags] }, ...header.inherited.map(sent => fromSent(sent, start))];
 }
 
-/** As old as another replica would take the load to be, if it were sent now. */
-export function asReceived(basis: Basis, now: Instant): Basis {
-  return fromSent(toSent(basis, now), now);
-}
-
 function toSent({ tags, startedAt, handlerStartedAt, sourceLagMs }: Basis, start: Instant): SentBasis {
   const handlerStartedMs = handlerStartedAt === Infinity ? Infinity : offsetOf(handlerStartedAt, start.processAt);
   return [tags, offsetOf(startedAt, start.nodeAt), handlerStartedMs, sourceLagMs];

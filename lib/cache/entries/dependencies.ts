@@ -49,8 +49,6 @@ export class Dependencies {
   oldestAt = Infinity;
   /** The loads that the values were built from, by key. Undefined without `distribute`, and once one is not known. */
   bases: Map<string, Basis> | undefined;
-  /** Whether the loader's value, or one that is built from it, is meant for the other replicas. */
-  isForReplicas = false;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
 
   constructor(private readonly start: Moment) {}
@@ -82,7 +80,6 @@ export class Dependencies {
   end(): void {
     this.state = 'ended';
     this.bases = undefined;
-    this.isForReplicas = false;
     this.tags.clear();
   }
 }

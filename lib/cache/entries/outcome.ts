@@ -22,7 +22,7 @@ export interface LoadOutcome {
   readonly recheckAt: number;
   /** On `performance.now()`. Set for a fetched value, whose TTL has begun on another replica. */
   readonly expiresAt?: number;
-  /** Whether the caller of the loader is changing this key or one of its tags. The cache then does not store the value. */
+  /** Whether the caller of the loader is changing this key or one of its tags, or has lost a race. The value is then not stored. */
   readonly isPrivate: boolean;
   /** Whether a private value belongs to this one read. Otherwise its handler's concurrent reads share it. */
   readonly isExclusive: boolean;

@@ -16,7 +16,7 @@ import type { Read } from '../entries/read.js';
 import type { OwnLoads } from './own-loads.js';
 import type { Reader } from './reader.js';
 import { RefreshPauses } from './refresh-pauses.js';
-import { isChanging, type Scope } from '../writing/scope.js';
+import { hasLostRace, isChanging, type Scope } from '../writing/scope.js';
 
 interface Row {
   readonly load: Load;
@@ -66,6 +66,7 @@ export class SharedLoads {
 
   /** Loads in the background, unless a load is running or has just failed. */
   refresh(stale: Entry, read: Read, scope: Scope): void {
+    if (hasLostRace(scope)) return;
     if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read)) return;
     // The caller does not wait. After a fetch, its loader could read what an unfollowed transaction has written since.
     const loading = this.entries.settings.commitLagMs > 0 ? this.startLoad(read, scope) : this.start(read, scope);
@@ -74,18 +75,14 @@ export class SharedLoads {
     });
   }
 
-  /**
-   * Returns the entry instead of the error if it was only reloaded for the other replicas. The same holds after a failed
-   * recheck if `staleMs` allows that, and from then on the entry is refreshed like any stale one.
-   */
+  /** Returns the entry whose recheck has failed, if `staleMs` allows that. From then on it is refreshed like any stale one. */
   async fallBack(entry: Entry, read: Read, failure: LoadOutcome): Promise<LoadOutcome> {
-    if (isAbortError(failure.value) || !this.entries.isUsableAfterFailure(entry)) return failure;
+    if (entry.staleMs === 0 || isAbortError(failure.value)) return failure;
     const { client } = this.parts;
     await client.whenInputHandled();
     client.flushIfThawed();
     const isHeld = this.entries.unlessHidden(this.entries.table.peek(read.slot)) === entry;
-    if (!isHeld || !this.entries.isUsableAfterFailure(entry)) return failure;
-    if (performance.now() < entry.recheckAt) return entry;
+    if (!isHeld || performance.now() < entry.recheckAt || !this.entries.isUsableAfterFailure(entry)) return failure;
     if (!entry.hasFailedRecheck) this.recordFailure(entry, read, failure.value);
     entry.hasFailedRecheck = true;
     return entry;
@@ -147,7 +144,7 @@ export class SharedLoads {
   /** The load that a reader may join. */
   private findRunning(id: string): Load | undefined {
     const load = this.rows.get(id)?.load;
-    if (load?.outcome === undefined || load.hasTimedOut) return undefined;
+    if (load?.outcome === undefined || load.hasTimedOut || hasLostRace(load.scope)) return undefined;
     const { maxLoadMs } = this.entries.settings;
     if (performance.now() < load.startedAt + maxLoadMs) return load;
     this.parts.client.warn(
@@ -163,6 +160,7 @@ export class SharedLoads {
   }
 
   private startLoad(read: Read, scope: Scope, fetch?: Fetch): Promise<LoadOutcome> {
+    if (hasLostRace(scope)) return loadAlone(this.parts, read, scope, 'duplicate');
     const { id, tags } = read;
     const previous = this.rows.peek(id);
     // The table watches only the tags of the newest load.
@@ -176,7 +174,8 @@ export class SharedLoads {
   }
 
   private store(row: Row, outcome: LoadOutcome): void {
-    const { read, invalidatedTag } = row.load;
+    const { read, scope, invalidatedTag } = row.load;
+    if (hasLostRace(scope)) return this.entries.discard('duplicate', read);
     if (!this.isCurrent(row)) return this.entries.discard('overtaken', read);
     // A stale entry is older than this value, whether or not the value is stored.
     this.entries.table.delete(read.slot);

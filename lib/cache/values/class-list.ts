@@ -29,14 +29,20 @@ export class ClassList {
     return this.byId.size === 0;
   }
 
-  /** A subclass of a listed class is not listed. */
+  /** A subclass of a listed class is not listed, and neither is an instance without properties. */
   classOf(object: object): ListedClass | undefined {
-    return this.byPrototype.get(Object.getPrototypeOf(object));
+    const listed = this.byPrototype.get(Object.getPrototypeOf(object));
+    return listed === undefined || hasNoProperties(object) ? undefined : listed;
   }
 
   withId(id: string): ListedClass | undefined {
     return this.byId.get(id);
   }
+}
+
+/** Such an instance may keep its state in a `WeakMap`, as the polyfills of Temporal do. */
+export function hasNoProperties(object: object): boolean {
+  return Object.keys(object).length === 0;
 }
 
 /** Whether a property only repeats the object's class, as with each `Decimal`. */

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { Class } from '../base/cache-options.js';
 import { quotePath } from '../base/difference.js';
-import { type ClassList, hasHiddenState } from './class-list.js';
+import { type ClassList, hasHiddenState, hasNoProperties } from './class-list.js';
 
 const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
 const BUILT_INS = new Set(['Object', 'Array', 'Date', 'Map', 'Set', 'RegExp', 'ArrayBuffer']);
@@ -51,6 +51,8 @@ function findProblem(original: unknown, arrived: unknown, classes: ClassList): s
   if (!BUILT_INS.has(type.name) && classes.classOf(original) === undefined) {
     if (hasHiddenState(type)) return `${instance}, which has #private or built-in state. ${LAST_RESORT}`;
     const isRevived = isObject(arrived) && constructorOf(arrived) === type;
+    if (!isRevived && hasNoProperties(original))
+      return `${instance} without properties, which may keep its state elsewhere. ${LAST_RESORT}`;
     if (!isRevived) return `${instance}. Add that class to the cache's option "classes".`;
   }
   const isThawed = Object.isFrozen(original) && !Object.isFrozen(arrived);

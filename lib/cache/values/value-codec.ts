@@ -1,9 +1,10 @@
-import { deserialize, serialize } from 'node:v8';
+import { serialize } from 'node:v8';
 import { LRUCache } from 'lru-cache';
 import type { Class, ValueFunction } from '../base/cache-options.js';
 import { prefixOf } from '../base/key-prefix.js';
 import { ClassList } from './class-list.js';
 import { classify } from './classify.js';
+import { deserialize } from './deserialize.js';
 import { fingerprintOf } from './fingerprint.js';
 import { flatten, type FlatValue, rebuild } from './flat-value.js';
 import { describeObstacle } from './obstacle.js';
@@ -90,8 +91,7 @@ export class ValueCodec {
     try {
       const body = serialize(classes.isEmpty ? [value] : flatten(value, classes));
       if (body.length > this.maxBytes) return TOO_LARGE;
-      // Deserialized bytes are views of the body, and `revive` may modify them.
-      arrived = applyRevive(this.deserialize(new Uint8Array(body)), revive);
+      arrived = applyRevive(this.deserialize(body), revive);
       const fingerprint = fingerprintOf(value, classes);
       if (fingerprintOf(arrived, classes) === fingerprint) return { body, fingerprint };
     } catch {

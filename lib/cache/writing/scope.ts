@@ -20,6 +20,13 @@ export interface Scope {
   readonly handlerChanges?: HandlerChanges;
   /** What the innermost loader has read. */
   readonly dependencies: Dependencies | undefined;
+  /** The races of the enclosing loaders. */
+  readonly races?: readonly Race[];
+}
+
+/** A loader that runs beside another replica's. */
+export interface Race {
+  state: 'open' | 'won' | 'lost';
 }
 
 export const NO_SCOPE: Scope = { writes: [], transaction: undefined, dependencies: undefined };
@@ -59,6 +66,17 @@ export function isChanging(
 export function needsOwnValue(scope: Scope, id: string, tags: readonly string[]): boolean {
   if (scope.transaction !== undefined) return isChanging(scope, id, tags);
   return scope.writes.some(write => write.covers(id, tags));
+}
+
+export function withRace(scope: Scope, race: Race): Scope {
+  // Loaders that keep starting each other must not form a chain.
+  const outer = scope.races?.filter(({ state }) => state !== 'won') ?? [];
+  return { ...scope, races: [...outer, race] };
+}
+
+/** Whether an enclosing loader's caller has gone on without it. Its connection may serve another request by now. */
+export function hasLostRace({ races }: Scope): boolean {
+  return races?.some(({ state }) => state === 'lost') === true;
 }
 
 export function runningHandler(): HandlerCall | undefined {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { useVirtualTimers } from '../groups/backlog-suite.js';
-import { KEYS, startFleet } from './fleet.js';
+import { KEYS, startFleet } from '../../support/nodes/cache-fleet.js';
 
 const ZONES = ['a', 'b', 'c'].map(zone => ({ zone }));
 const forever = () => new Promise(() => {});
 
 /** The first replica has begun to load each key. */
-async function startSlowLoads(ms, options = {}) {
-  const fleet = await startFleet(options);
+async function startSlowLoads(ms, { loadTimeoutMs = 3_600_000 } = {}) {
+  const fleet = await startFleet({ loadTimeoutMs });
   useVirtualTimers(fleet.cluster.network);
   const readAll = (index, loader) =>
     Promise.all(KEYS.map(key => fleet.caches[index].wrap(key, loader))).then(values => [...new Set(values)]);
@@ -16,7 +16,7 @@ async function startSlowLoads(ms, options = {}) {
   return { ...fleet, readAll };
 }
 
-describe('a reader that has stopped waiting for another replica', () => {
+describe('a reader with loadTimeoutMs that has stopped waiting for another replica', () => {
   it.each([
     { otherMs: 6_000, ownMs: 6_000, value: 'other', ms: 6_000 },
     { otherMs: 20_000, ownMs: 20_000, value: 'other', ms: 20_000 },
@@ -89,27 +89,10 @@ describe('replicas in different zones', () => {
   });
 });
 
-it('a cache logs once with whom it shares, and a default name does not share with an explicit one', async () => {
-  const lines = [];
-  const logger = { log: line => line.includes('shares values') && lines.push(line), warn() {}, error() {} };
-  const { readInTurn } = await startFleet({}, [
-    { service: undefined, logger },
-    { service: undefined },
-    { service: 'nestjs-gwyh', logger },
-  ]);
-  let loads = 0;
-  expect(await readInTurn('a', () => ++loads)).toEqual([1, 1, 2]);
-  expect(lines).toEqual([
-    expect.stringMatching(/main script is .*GWYH_SERVICE/),
-    expect.stringMatching(/"nestjs-gwyh" in the zone "default"\.$/),
-  ]);
-});
-
 describe('a page that is built from cached rows', () => {
   it.each([
     { depth: 1, pauseMs: 2_000 },
     { depth: 2, pauseMs: 2_000 },
-    { depth: 1, pauseMs: 120_000 },
     { depth: 2, pauseMs: 2_000, commitLagMs: '16s' },
   ])('is built once for each change on six replicas: %j', async ({ depth, pauseMs, commitLagMs }) => {
     const { cluster, caches } = await startFleet(
@@ -148,46 +131,6 @@ describe('a page that is built from cached rows', () => {
     await cluster.outcome(caches[0].wrap('page', build));
     await cluster.pass(1_000);
     expect(await cluster.outcome(caches[1].wrap('page', () => 'own'))).toHaveLength(6_000);
-  });
-});
-
-/** The first replica has loaded `rate` so soon after its invalidation that the others would refuse it by now. */
-async function startWithOldRate(options = {}) {
-  const fleet = await startFleet({ ttlMs: Infinity });
-  const [cache] = fleet.caches;
-  await cache.invalidate('rate');
-  await fleet.cluster.network.run(20);
-  await fleet.cluster.outcome(cache.wrap('rate', () => 19, options));
-  await fleet.cluster.pass(60_000);
-  const read = (key, loader) => fleet.cluster.outcome(cache.wrap(key, loader));
-  return { ...fleet, cache, read };
-}
-
-describe('an inner entry that is too old to share', () => {
-  it('is still served if its source is down, which is asked once', async () => {
-    const { cache, read } = await startWithOldRate();
-    let loads = 0;
-    for (const key of KEYS) expect(await read(key, () => cache.wrap('rate', () => Promise.reject(++loads)))).toBe(19);
-    expect(loads).toBe(1);
-  });
-
-  it('does not make each page reload the entry in between', async () => {
-    const { cache, read } = await startWithOldRate({ distribute: false });
-    let loads = 0;
-    const loadList = () => cache.wrap('rate', () => 19, { distribute: false }).finally(() => loads++);
-    for (const key of KEYS) await read(key, () => cache.wrap('list', loadList));
-    expect(loads).toBe(1);
-  });
-
-  it('does not keep a page local after one failed load', async () => {
-    const { cluster, cache, caches, read } = await startWithOldRate();
-    const build = () => cache.wrap('rate', () => 19);
-    await read('page', () => Promise.reject(new Error('down')));
-    await read('page', build);
-    await cache.invalidate('page');
-    await cluster.pass(100);
-    await read('page', build);
-    expect(await cluster.outcome(caches[1].wrap('page', () => 'own'))).toBe(19);
   });
 });
 

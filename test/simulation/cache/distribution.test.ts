@@ -1,7 +1,7 @@
 import { Exclude, instanceToPlain } from 'class-transformer';
 import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
-import { KEYS, startFleet } from './fleet.js';
+import { KEYS, startFleet } from '../../support/nodes/cache-fleet.js';
 
 class User {
   name = 'Ada';

@@ -336,3 +336,17 @@ it.each([
   await pass();
   expect(warnings.map(line => line.includes('The cached value is null'))).toEqual([isSaid]);
 });
+
+it.each([
+  [1, 'again after commitLagMs'],
+  [0, 'once'],
+])('there are %i findings if a difference that an old snapshot could explain is seen %s', async (findings, when) => {
+  const { a, pass, differ } = await start({ commitLagMs: 2_000 });
+  await a.transaction(() => a.invalidate('k'));
+  await pass(50);
+  await differ();
+  await pass(2_500);
+  if (when !== 'once') await a.wrap('k', () => 'new secret');
+  await pass();
+  expect(a.stats().findings).toBe(findings);
+});

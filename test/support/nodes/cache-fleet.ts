@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhInspector } from '../../../lib/runtime/index.js';
-import { NodeCluster } from '../../support/nodes/node-cluster.js';
+import { NodeCluster } from './node-cluster.js';
 
 /** Enough for each replica to be the home of some. */
 export const KEYS = Array.from({ length: 12 }, (_, i) => `row:${i}`);

@@ -2,10 +2,16 @@ import { Exclude, instanceToPlain } from 'class-transformer';
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
+import { ClassList } from '../../../lib/cache/values/class-list.js';
+import { flatten, rebuild } from '../../../lib/cache/values/flat-value.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
-import { KEYS, startFleet } from './fleet.js';
+import { KEYS, startFleet } from '../../support/nodes/cache-fleet.js';
 
-class Role {}
+class Role {
+  name = 'reader';
+}
+/** As in the polyfills of Temporal, the state would be in a WeakMap. */
+class PlainDate {}
 class Admin extends Role {}
 class User {
   name = 'Ada';
@@ -63,7 +69,9 @@ it('random values with listed classes arrive the same, with their properties in 
       ),
       fc.nat().map(digit => new Decimal([digit])),
       tie('fields'),
-      fc.tuple(fc.constantFrom(User, Role), tie('fields')).map(([type, fields]) => instanceOf(type, fields)),
+      fc
+        .tuple(fc.constantFrom(User, Role), tie('fields'))
+        .map(([type, fields]) => instanceOf(type, { ...fields, id: 1 })),
       fc.sparseArray(tie('value'), { maxLength: 3 }),
       tie('value').map(value => new Map([['key', new Set([value])]])),
     ),
@@ -112,6 +120,8 @@ it.each([
   [/"MinifiedAccount", which has #private/, { account: new MinifiedAccount() }, [User, MinifiedAccount]],
   [/".all" is an instance of "Registry", which has .*built-in/, { all: new Registry() }],
   [/".price" is an instance of "Decimal". Add/, { price: new Decimal([1]) }, [User]],
+  [/"PlainDate" without properties.*Cache plain data/, { due: new PlainDate() }],
+  [/".due" .* without properties/, { due: new PlainDate() }, [User, PlainDate]],
   [/".save" is a function/, { save() {} }],
   [/".admin.save" is a function/, { admin: instanceOf(Admin, { save() {} }) }],
   [/".row" .* with a getter/, { row: Object.defineProperty({}, 'now', { get: () => 1, enumerable: true }) }],
@@ -123,6 +133,13 @@ it.each([
   await readInTurn('a', () => userWith(fields));
   expect([total('loads'), cluster.instances[0].warnings]).toEqual([3, [expect.stringMatching(pattern)]]);
   expect(cluster.warnings.join()).not.toContain('secret');
+});
+
+it('an empty instance from release 0.11.0 is refused', () => {
+  const list = new ClassList([Role]);
+  const flat = flatten(new Role(), list);
+  delete flat[0].name;
+  expect(() => rebuild(flat, list)).toThrow('empty');
 });
 
 it('a prefix whose values cannot travel is rarely tried, and still shares plain data', async () => {

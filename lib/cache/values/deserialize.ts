@@ -1,0 +1,22 @@
+import { DefaultDeserializer } from 'node:v8';
+
+/** A documented hook, which the types of Node.js leave out. */
+const READ_VIEW = '_readHostObject';
+const BaseDeserializer = DefaultDeserializer as new (
+  body: Uint8Array,
+) => DefaultDeserializer & { [READ_VIEW](): ArrayBufferView };
+
+class CopyingDeserializer extends BaseDeserializer {
+  override [READ_VIEW](): ArrayBufferView {
+    const view = super[READ_VIEW]();
+    const memory = view.buffer.slice(view.byteOffset, view.byteOffset + view.byteLength);
+    return Buffer.isBuffer(view) ? Buffer.from(memory) : Reflect.construct(view.constructor, [memory]);
+  }
+}
+
+/** Unlike `v8.deserialize()`, it gives each buffer and typed array its own memory, and no view of other data. */
+export function deserialize(body: Uint8Array): unknown {
+  const deserializer = new CopyingDeserializer(body);
+  deserializer.readHeader();
+  return deserializer.readValue();
+}
