@@ -1,8 +1,10 @@
+import { FOREIGN_VALUE } from './database.js';
 import { TRAVEL_MS } from './run.js';
 
 const GUIDE = 'guides/cache.md';
 const TRANSACTIONS = 'reference/cache-transactions.md';
 
+const refreshes = run => run.program.options.staleMs > 0;
 const isUnfollowed = ({ transaction }) => transaction?.isFollowed === false;
 const hasUnseenSnapshot = each => isUnfollowed(each) && each.transaction.isolation === 'REPEATABLE READ';
 
@@ -87,7 +89,7 @@ export const ALLOWED_DIFFERENCES = [
   {
     page: TRANSACTIONS,
     sentence: 'An unfollowed transaction can wait for a shared load that needs its connection.',
-    hang: run => run.transactions.some(({ isFollowed }) => !isFollowed),
+    hang: run => run.blocking.some(({ isFollowed }) => !isFollowed),
   },
   {
     page: GUIDE,
@@ -100,5 +102,14 @@ export const ALLOWED_DIFFERENCES = [
     sentence: "If an entry's first check differs, the loader runs again to recognize values such as random ids.",
     // Each write can make a row and the page differ, on both instances.
     queries: (extra, run) => run.program.options.verify > 0 && extra <= 6 * run.writes.length,
+    reloadedHit: run => run.program.options.verify > 0,
+  },
+  {
+    page: GUIDE,
+    sentence: 'With `loadTimeoutMs` or `staleMs`, a loader can run on after its request has ended.',
+    queryAfterRelease: run => refreshes(run) || run.program.options.loadTimeoutMs < Infinity,
+    // No program reaches its timeout, and nothing is kept from a loader that loses a race.
+    read: (read, run) => refreshes(run) && read.value === FOREIGN_VALUE,
+    reloadedHit: refreshes,
   },
 ];

@@ -31,6 +31,10 @@ function* findDifferences(plain, cached) {
   const extraQueries = cached.database.queries - plain.database.queries;
   if (extraQueries > 0 && !isAllowed('queries', extraQueries))
     yield `The program makes ${extraQueries} further queries.`;
+  if (cached.database.queriesAfterRelease > 0 && !isAllowed('queryAfterRelease'))
+    yield 'A loader queries on a connection that its request has released.';
+  if (cached.reloadedHits.length > 0 && !isAllowed('reloadedHit'))
+    yield `The cache has "${cached.reloadedHits[0]}", but loads it again.`;
   for (const read of cached.reads) {
     const expected = expectedValues(read, plain);
     if (expected.includes(read.value) || isAllowed('read', read)) continue;

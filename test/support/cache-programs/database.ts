@@ -1,5 +1,8 @@
 import { ROWS } from './programs.js';
 
+/** What a query reads on a connection that has gone to another tenant. */
+export const FOREIGN_VALUE = -1;
+
 /** Rows with isolation, but without locks: the last commit wins. A row's value is the number of its write. */
 export class Database {
   readonly rows = Object.fromEntries(ROWS.map(row => [row, 0]));
@@ -7,6 +10,7 @@ export class Database {
   readonly committedAt = new Map([[0, -Infinity]]);
   readonly onCommit = new Set<() => void>();
   queries = 0;
+  queriesAfterRelease = 0;
 
   constructor(readonly clock) {}
 
@@ -21,6 +25,10 @@ export class Pool {
   private readonly waiting = [];
 
   constructor(private free: number) {}
+
+  get isFull() {
+    return this.free <= 0;
+  }
 
   async use(work) {
     this.free--;
@@ -43,6 +51,7 @@ export class Pool {
 /** Has the shape of TypeORM's `EntityManager`. Outside a transaction, each query takes a connection from the pool. */
 export class Manager {
   readonly queryRunner = { isTransactionActive: false };
+  isReleased = false;
   private changes = {};
   private snapshot;
 
@@ -57,8 +66,13 @@ export class Manager {
   }
 
   select(row, ms) {
-    this.dataSource.database.queries++;
-    return this.execute(() => this.peek(row), ms);
+    const { database } = this.dataSource;
+    database.queries++;
+    return this.execute(() => {
+      if (!this.isReleased) return this.peek(row);
+      database.queriesAfterRelease++;
+      return FOREIGN_VALUE;
+    }, ms);
   }
 
   update(row, value) {

@@ -56,6 +56,13 @@ function steps(depth) {
   return fc.array(section, { minLength: 1, maxLength: 2 }).map(sections => sections.flat(2));
 }
 
+/** Both instances read a key, whose loader works for so long before its queries. A reader waits 5 s for the other. */
+const slowReads = step('slowReads', {
+  key: oneOf('page', 'page', 'a'),
+  workMs: oneOf(5_500, 5_500, 4_000),
+  ms: oneOf(1, 1, 2_000),
+});
+
 const options = fc.record(
   {
     verify: oneOf(0, 0, 0.3, 1),
@@ -63,17 +70,22 @@ const options = fc.record(
     copy: fc.constant(structuredClone),
     ttlMs: oneOf(60_000, 60_000, 30),
     staleMs: fc.constant(60_000),
-    loadTimeoutMs: fc.constant(60_000),
+    loadTimeoutMs: oneOf(Infinity, 60_000),
   },
   { requiredKeys: [], noNullPrototype: true },
 );
 
-export const programs = fc.record(
+const anyPrograms = fc.record(
   {
     /** The interceptor of an `intercepted route` runs it in a manual transaction. A `stream` stays open after its reply. */
     caller: oneOf('route', 'event', 'job', 'intercepted route', 'stream'),
     steps: steps(2),
-    isWarm: fc.boolean(),
+    /** They begin this long before the calls. Few programs have them, because they take long to simulate. */
+    earlier: weighted([4, fc.constant(undefined)], [1, fc.record({ step: slowReads, leadMs: oneOf(12_000, 5_200) })]),
+    /** `old rows` were loaded right after their invalidation, and long ago. */
+    entries: oneOf('none', 'none', 'all', 'all', 'old rows'),
+    /** Whether each request has a connection of its own, which goes to another tenant afterwards. */
+    releasesConnection: oneOf(false, true, true),
     hasComputedTags: fc.boolean(),
     poolSize: oneOf(10, 10, 3, 2),
     /** Further calls of the same code. */
@@ -84,3 +96,9 @@ export const programs = fc.record(
   },
   { noNullPrototype: true },
 );
+
+/** Slow reads show nothing new unless one instance waits for the other, and `staleMs` would excuse what they find. */
+export const programs = anyPrograms.map(program => {
+  if (program.earlier === undefined) return program;
+  return { ...program, releasesConnection: true, options: { ...program.options, distribute: true, staleMs: 0 } };
+});

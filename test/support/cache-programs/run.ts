@@ -7,6 +7,7 @@ import { ROWS } from './programs.js';
 
 /** A program that takes longer waits for a connection that it will never get. */
 const HANG_MS = 4_000;
+const SLOW_READS_MS = 20_000;
 const PAST_RECHECKS_MS = 17_000;
 /** An invalidation reaches the other instance within this time. */
 export const TRAVEL_MS = 2;
@@ -15,6 +16,7 @@ const outside = AsyncLocalStorage.snapshot();
 const doNothing = async () => {};
 const NO_CACHE = {
   wrap: (_key, loader) => loader(),
+  has: () => false,
   transaction: work => work(),
   invalidate: doNothing,
   invalidateTag: doNothing,
@@ -35,12 +37,17 @@ export class Run {
   /** Those that the program has not thrown on purpose. */
   readonly errors = [];
   readonly database: Database;
+  /** The keys that were loaded although the cache had them. */
+  readonly reloadedHits = [];
+  /** The transactions that hold a connection of a full pool in the end. */
+  blocking = [];
   hasEnded = false;
   /** Whether transactions that need a second connection even without a cache hold a whole pool in the end. */
   exhaustsPool = false;
   /** The contexts that hold a connection, and whose running step needs another. */
   private readonly needingSecond = new Set();
   private readonly bystanders = [];
+  private runningLoaders = 0;
 
   constructor(
     readonly apps,
@@ -83,9 +90,21 @@ export class Run {
     const { instances, network } = this.apps;
     for (const { dataSource } of instances)
       Object.assign(dataSource, { database: this.database, pool: new Pool(this.program.poolSize) });
-    await network.until(instances[0].cache.clear());
+    const { entries, earlier } = this.program;
+    const [{ cache }] = instances;
+    await network.until(cache.clear());
     await this.pass(PAST_RECHECKS_MS);
-    if (this.program.isWarm) await this.readEverything();
+    if (entries === 'all') await this.readEverything();
+    if (entries === 'old rows') {
+      await network.until(cache.transaction(() => cache.clear()));
+      await this.pass(2 * TRAVEL_MS);
+      await this.readEverything(ROWS);
+      await this.pass(PAST_RECHECKS_MS);
+    }
+    if (earlier === undefined) return;
+    if (entries === 'all') await network.until(cache.transaction(() => cache.clear({ confirm: true })));
+    this.slowReads(earlier.step);
+    await network.run(earlier.leadMs);
   }
 
   private async runCalls() {
@@ -95,20 +114,31 @@ export class Run {
     const running = Promise.all(copies.map(copy => this.call(copy)))
       .then(() => Promise.all(this.bystanders))
       .then(() => (hasEnded = true));
-    this.hasEnded = await network.runUntil(() => hasEnded, HANG_MS);
+    this.hasEnded = await network.runUntil(() => hasEnded, HANG_MS + (this.program.earlier ? SLOW_READS_MS : 0));
+    this.blocking = this.transactions.filter(({ pool, endedAt }) => pool.isFull && endedAt === undefined);
     this.exhaustsPool = instances.some(instance => {
       const contexts = [...this.needingSecond].filter(({ call }) => call.instance === instance);
       return new Set(contexts.map(({ transaction }) => transaction)).size >= this.program.poolSize;
     });
     for (const { dataSource } of instances) dataSource.pool.removeLimit();
     await network.until(running);
+    await network.runUntil(() => this.runningLoaders === 0, SLOW_READS_MS);
   }
 
-  private async readEverything() {
-    const reads = [0, 1].flatMap(instance =>
-      [...ROWS, 'page'].map(key => this.read({ key }, this.newContext(instance))),
-    );
+  private async readEverything(keys = [...ROWS, 'page']) {
+    const reads = [0, 1].flatMap(instance => keys.map(key => this.request({ key }, instance)));
     await this.apps.network.until(Promise.all(reads));
+  }
+
+  /** Another user's request, which only reads. */
+  private async request(query, instance) {
+    const context = this.newContext(instance);
+    await this.read(query, context);
+    this.release(context);
+  }
+
+  private release({ call }) {
+    call.pool.isReleased = this.program.releasesConnection;
   }
 
   private newContext(index, place) {
@@ -133,6 +163,7 @@ export class Run {
     await this.apps.clock.sleep(delayMs);
     await context.call.instance.call(caller, run, around);
     context.call.repliedAt = this.now;
+    this.release(context);
   }
 
   private async runSteps(steps, context, name = '') {
@@ -142,7 +173,7 @@ export class Run {
 
   // The steps, by their type
 
-  async read({ key, on, ms }, context) {
+  async read({ key, on, ms, workMs }, context) {
     const { call, place } = context;
     const manager = on === 'pool' ? call.pool : context.manager;
     const transaction = on === 'pool' ? undefined : context.transaction;
@@ -151,7 +182,7 @@ export class Run {
     peek();
     this.database.onCommit.add(peek);
     if (manager !== context.manager) this.needingSecond.add(context);
-    const values = await this.find(key, call.cache, row => manager.select(row, ms));
+    const values = await this.find(key, call.cache, row => manager.select(row, ms), workMs);
     this.needingSecond.delete(context);
     this.database.onCommit.delete(peek);
     for (const read of reads)
@@ -163,10 +194,13 @@ export class Run {
   }
 
   bystander(step) {
-    this.bystanders.push(
-      outside(() => this.apps.clock.sleep(TRAVEL_MS).then(() => this.read(step, this.newContext(step.instance)))),
-    );
+    this.bystanders.push(outside(() => this.apps.clock.sleep(TRAVEL_MS).then(() => this.request(step, step.instance))));
     return this.apps.clock.sleep(8);
+  }
+
+  slowReads(step) {
+    for (const instance of [0, 1])
+      this.bystanders.push(this.apps.clock.sleep(20 * instance).then(() => this.request(step, instance)));
   }
 
   async write({ row, by, confirm }, context) {
@@ -198,14 +232,31 @@ export class Run {
 
   // Their parts
 
-  private find(key, cache, select) {
-    const { options, hasComputedTags } = this.program;
+  private find(key, cache, select, workMs, options = this.program.options) {
+    const { hasComputedTags } = this.program;
+    const wasHit = cache.has(key);
+    const loaderOf = query => async () => {
+      if (wasHit && cache.has(key)) this.reloadedHits.push(key);
+      this.runningLoaders++;
+      if (workMs) await this.apps.clock.sleep(workMs);
+      return query().finally(() => this.runningLoaders--);
+    };
     if (key === 'page') {
-      const findRows = () => Promise.all(ROWS.map(row => this.find(row, cache, select)));
-      return cache.wrap(key, async () => Object.assign({}, ...(await findRows())), options);
+      // A slow page that fetched its rows would make no query of its own.
+      const rowOptions = workMs ? { ...options, distribute: false } : options;
+      const findRows = () => Promise.all(ROWS.map(row => this.find(row, cache, select, 0, rowOptions)));
+      return cache.wrap(
+        key,
+        loaderOf(async () => Object.assign({}, ...(await findRows()))),
+        options,
+      );
     }
     const tags = hasComputedTags ? value => Object.keys(value).map(tagOf) : [tagOf(key)];
-    return cache.wrap(key, async () => ({ [key]: await select(key) }), { ...options, tags });
+    return cache.wrap(
+      key,
+      loaderOf(async () => ({ [key]: await select(key) })),
+      { ...options, tags },
+    );
   }
 
   private async update(row, { call, manager, transaction }) {
@@ -221,7 +272,8 @@ export class Run {
     const isSavepoint = context.transaction !== undefined && nesting === 'savepoint' && form !== 'wrapped';
     const manager = isSavepoint ? context.manager : call.pool;
     const isFollowed = form === 'wrapped' || (form === 'callback' && this.apps.setup === 'transactions');
-    const own = { isFollowed, isolation, isNamed: isFollowed && form === 'callback', startedAt: this.now };
+    const { pool } = manager.dataSource;
+    const own = { pool, isFollowed, isolation, isNamed: isFollowed && form === 'callback', startedAt: this.now };
     if (!isSavepoint) this.transactions.push(own);
     const rollback = new Rollback();
     const work = async inner => {
