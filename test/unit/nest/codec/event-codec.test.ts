@@ -354,7 +354,9 @@ describe('reading hostile bytes', () => {
     expect(() => decodeEvent(map)).toThrow('too early');
   });
 
-  it('limits the depth, through Maps as well', () => {
+  it('limits the depth, through objects and Maps as well', () => {
+    const objects = Buffer.from(`${'81a161'.repeat(600)}01`, 'hex');
+    expect(() => new EventReader(objects).value()).toThrow('nested too deep');
     const arrays = new Uint8Array(500_000).fill(0x91);
     expect(() => new EventReader(arrays).value()).toThrow('nested too deep');
     let map = encode([1, 2]);

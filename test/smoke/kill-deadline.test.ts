@@ -1,10 +1,10 @@
 // Docker kills a process 10 s after its signal, which is also the default of `gracePeriodMs`.
 import { HttpAdapterHost } from '@nestjs/core';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { GwyhCache } from '../../../lib/cache/index.js';
-import { on, startApp } from '../delivery/applications.js';
-import { numbers } from './servers.js';
-import { Workers } from './workers.js';
+import { GwyhCache } from '../../lib/cache/index.js';
+import { on, startApp } from '../simulation/delivery/applications.js';
+import { numbers } from '../simulation/groups/servers.js';
+import { Workers } from '../simulation/groups/workers.js';
 
 const forever = () => new Promise(() => {});
 const withHooks = hooks => ({ providers: [{ provide: 'hooks', useValue: hooks }] });
