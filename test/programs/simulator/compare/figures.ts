@@ -29,6 +29,7 @@ const RULES = {
   jobP99Ms: { title: 'job p99 ms', allows: growsAtMost(1.25, 5) },
   emitMs: { title: 'emit ms', allows: growsAtMost(1.25, 1) },
   closeMs: { title: 'close ms', allows: growsAtMost(1.25, 100) },
+  recoveryMs: { title: 'recovery ms', allows: growsAtMost(1.25, 2_000) },
   bytes: { title: 'bytes', allows: growsAtMost(1.25, 10_000) },
   zoneBytes: { title: 'between zones', allows: growsAtMost(1.25, 10_000) },
   datagrams: { title: 'datagrams', allows: growsAtMost(1.25, 100) },

@@ -2,8 +2,24 @@ import type { VirtualNetwork } from '../../../../lib/testing/index.js';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { exponential } from './random.js';
 
+/** CPU time, ms. */
+interface Costs {
+  readonly turn: number;
+  readonly timer: number;
+  readonly send: number;
+  readonly receive: number;
+  readonly receivedByte: number;
+}
+
+/** About those of a real process that handles a few events a second. */
+const REAL_COSTS: Costs = { turn: 0, timer: 0.05, send: 0.1, receive: 0.2, receivedByte: 0.001 };
+
+/** So that a rate which is cheap to simulate keeps a core half busy. */
+const RAISED_COSTS: Costs = { turn: 0.5, timer: 0, send: 0.2, receive: 0.2, receivedByte: 0 };
+
 /** Decides when the process of each host runs. */
 export interface Cpu {
+  readonly costs: Costs;
   /** Calls `turn` when the process next runs. A process has at most one turn waiting. */
   requestTurn(host: number, turn: () => void): void;
   /** Accounts for work of this many ms, which the process has to finish before its next turn. */
@@ -20,6 +36,7 @@ interface Task {
 
 /** One core that runs all processes, round robin. */
 export class SharedCpu implements Cpu {
+  readonly costs = RAISED_COSTS;
   private readonly tasks: Task[] = [];
   /** The first one is running. */
   private readonly runQueue: Task[] = [];
@@ -75,6 +92,7 @@ interface Period {
 
 /** Pods that are short of CPU: each one runs for about 10 ms, and then waits for about 90. */
 export class ThrottledCpu implements Cpu {
+  readonly costs = RAISED_COSTS;
   private readonly periods: Period[] = [];
 
   constructor(
@@ -95,4 +113,43 @@ export class ThrottledCpu implements Cpu {
 
   /** The pauses do not depend on the work. */
   charge(): void {}
+}
+
+const QUOTA_PERIOD_MS = 100;
+
+interface Account {
+  creditMs: number;
+  refillAt: number;
+}
+
+/** Pods with a CPU limit. One that has used up its quota waits for the next period, and first pays off its debt. */
+export class QuotaCpu implements Cpu {
+  readonly costs = REAL_COSTS;
+  private readonly accounts: Account[] = [];
+
+  /** @param quotaOf a host's present CPU time in each 100 ms. */
+  constructor(
+    private readonly network: VirtualNetwork,
+    private readonly random: SeededRandom,
+    private readonly quotaOf: (host: number) => number,
+  ) {}
+
+  requestTurn(host: number, turn: () => void): void {
+    const { creditMs, refillAt } = this.accountOf(host);
+    if (creditMs > 0) this.network.schedule(this.network.now(), turn);
+    else this.network.schedule(refillAt, () => this.requestTurn(host, turn));
+  }
+
+  charge(host: number, ms: number): void {
+    this.accountOf(host).creditMs -= ms;
+  }
+
+  private accountOf(host: number): Account {
+    const now = this.network.now();
+    this.accounts[host] ??= { creditMs: 0, refillAt: now - QUOTA_PERIOD_MS * this.random.unit() };
+    const account = this.accounts[host];
+    for (; account.refillAt <= now; account.refillAt += QUOTA_PERIOD_MS)
+      account.creditMs = Math.min(0, account.creditMs) + this.quotaOf(host);
+    return account;
+  }
 }

@@ -4,6 +4,8 @@ import type { Instance } from './cluster.js';
 /** A listener that stops need not handle what was emitted this shortly before. */
 const IN_FLIGHT_MS = 2_000;
 
+const LATE_MS = 1_000;
+
 /** The recipient of a group event or a request. */
 export const ANY = 'any';
 export type Recipient = typeof ANY | Pick<Instance, 'missedAt' | 'stoppedAt'>;
@@ -25,6 +27,8 @@ interface Message {
 
 /** Records who should get each message, and who did. */
 export class Deliveries {
+  /** When the last delivery happened that took over a second. */
+  lastLateAt = -Infinity;
   private readonly open = new Map<number, Message>();
   private readonly latencies: number[] = [];
   private nextId = 0;
@@ -49,6 +53,7 @@ export class Deliveries {
     const message = this.open.get(id);
     if (!message?.awaited.delete(recipient)) return;
     this.latencies.push(this.clock.now - message.sentAt);
+    if (this.clock.now - message.sentAt > LATE_MS) this.lastLateAt = this.clock.now;
     if (message.awaited.size === 0) this.open.delete(id);
   }
 

@@ -2,9 +2,8 @@ import type { DatagramNetwork } from '../../../../lib/runtime/network/datagram-n
 import type { VirtualNetwork } from '../../../../lib/testing/index.js';
 import type { Cpu } from './cpu.js';
 
-/** CPU time. Several times the real costs, so that a rate which is cheap to simulate keeps a core half busy. */
-const TURN_MS = 0.5;
-const DATAGRAM_MS = 0.2;
+/** The socket's buffer drops further ones. */
+const MAX_UNREAD = 4_000;
 
 /** As in libuv. */
 const DATAGRAMS_PER_TURN = 32;
@@ -42,16 +41,18 @@ export class EventLoop {
   }
 
   private readonly bind: DatagramNetwork['bind'] = async (local, onDatagram) => {
+    const { costs } = this.cpu;
     const socket = await this.virtual.bind(local, (from, datagram) => {
+      if (this.reads.length >= MAX_UNREAD) return;
       this.enqueue(this.reads, () => {
-        this.cpu.charge(this.host, DATAGRAM_MS);
+        this.cpu.charge(this.host, costs.receive + costs.receivedByte * datagram.length);
         onDatagram(from, datagram);
       });
     });
     return {
       ...socket,
       send: (to, datagram) => {
-        this.cpu.charge(this.host, DATAGRAM_MS);
+        this.cpu.charge(this.host, costs.send);
         socket.send(to, datagram);
       },
     };
@@ -82,7 +83,7 @@ export class EventLoop {
   }
 
   private beginTurn(): void {
-    this.cpu.charge(this.host, TURN_MS);
+    this.cpu.charge(this.host, this.cpu.costs.turn + this.cpu.costs.timer * this.timers.size);
     for (const timer of this.timers) {
       this.timers.delete(timer);
       timer();

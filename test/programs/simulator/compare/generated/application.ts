@@ -3,6 +3,7 @@ import { ExternalContextCreator, NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import type { GwyhCacheModuleOptions } from '../../../../../lib/cache/index.js';
 import type { Cluster, Instance, Service } from '../../nodes/cluster.js';
+import { EventLoop } from '../../nodes/event-loop.js';
 import type { Library } from '../../nodes/library.js';
 
 export interface ApplicationService extends Service {
@@ -39,7 +40,9 @@ export async function startApplication(
     }
   }
 
-  const options = { ...cluster.nodeOptions(service.name, address), ...service.options };
+  const eventLoop = cluster.cpu && new EventLoop(cluster.network, cluster.cpu, cluster.hostOf(address));
+  const network = eventLoop?.network ?? cluster.network;
+  const options = { ...cluster.nodeOptions(service.name, address), network, ...service.options };
   const root = {
     module: Root,
     imports: [
@@ -59,7 +62,7 @@ export async function startApplication(
     client: context.get(library.GwyhClientProxy),
     server: context.get(library.GwyhServer),
     cache: cacheOptions && context.get(library.GwyhCache),
-    eventLoop: undefined,
+    eventLoop,
     hasJoined: false,
     missedAt: -Infinity,
     stoppedAt: Infinity,

@@ -24,6 +24,8 @@ const MAX_BACKLOG_MS = 40_000;
 const MAX_SCRIPTS = 6;
 /** A longer loop that awaits slow handlers would take hours. */
 const MAX_CONFIRMED_LOOP = 20;
+/** The calls go on for this long after a shortage of CPU. */
+const RECOVERY_MS = 30_000;
 
 /** The number and the list of releases decide the plan. Even numbers get a healthy network. */
 export function drawPlan(number: number): Plan {
@@ -46,7 +48,40 @@ export function drawPlan(number: number): Plan {
   };
   const plan = number % 2 === 0 ? withHealthyNetwork(drawn) : drawn;
   const isCalm = !plan.limit && !plan.partition && !plan.cache;
-  return isCalm && calls.kinds.includes('group') && dice.chance(0.6) ? withOpenJobs(dice.fork(), plan) : plan;
+  if (isCalm && calls.kinds.includes('group') && dice.chance(0.6)) return withOpenJobs(dice.fork(), plan);
+  if (!dice.chance(0.25)) return plan;
+  if (dice.chance(0.4)) return withEveryReplicaEmitting(dice, withSmallCalls(dice, plan, 15_000));
+  return withShortage(dice, dice.chance(0.6) ? withEveryReplicaEmitting(dice, plan) : plan);
+}
+
+/** The replicas behind a load balancer. */
+function withEveryReplicaEmitting(dice: Dice, plan: Plan): Plan {
+  return { ...plan, cluster: { ...plan.cluster, emitters: dice.count(4, 32), listeners: 1, isOneService: true } };
+}
+
+/** A few calls a second, which quick handlers take at once unless something is wrong. */
+function withSmallCalls(dice: Dice, plan: Plan, durationMs: number): Plan {
+  const count = Math.round((dice.between(2, 12) * durationMs) / 1_000);
+  return {
+    ...plan,
+    calls: { ...plan.calls, sizes: [dice.between(20, 200)], count, durationMs, batch: 1, style: 'burst' },
+    handlers: { slowListeners: 0, slowMs: 0, jobMs: 0, requestMs: 0 },
+    limit: undefined,
+    failures: undefined,
+  };
+}
+
+function withShortage(dice: Dice, plan: Plan): Plan {
+  const period = { atMs: dice.between(1_000, 10_000), forMs: dice.between(5_000, 60_000) };
+  return {
+    ...withSmallCalls(dice, plan, period.atMs + period.forMs + RECOVERY_MS),
+    shortage: {
+      ...period,
+      instances: dice.pick(['one', 'every-other', 'all', 'all']),
+      usualQuotaMs: dice.between(10, 50),
+      quotaMs: dice.between(0.3, 2),
+    },
+  };
 }
 
 function withHealthyNetwork(plan: Plan): Plan {

@@ -47,6 +47,10 @@ export class Messages {
     return this.prompt.isComplete && this.slow.isComplete && this.jobs.isComplete;
   }
 
+  get lastLateAt(): number {
+    return Math.max(this.prompt.lastLateAt, this.jobs.lastLateAt);
+  }
+
   draw(dice: Dice): Call {
     const { kinds, sizes, patterns, keys } = this.plan.calls;
     const { failures } = this.plan;

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { runInVirtualTime } from '../../nodes/clock.js';
 import { Cluster } from '../../nodes/cluster.js';
+import { QuotaCpu } from '../../nodes/cpu.js';
 import type { Library } from '../../nodes/library.js';
 import { drain } from '../../nodes/workload.js';
 import type { Column, Figures } from '../figures.js';
@@ -14,7 +15,7 @@ import { Fleet } from './fleet.js';
 import { LateJoinNotices } from './late-join-notices.js';
 import { Latecomer } from './latecomer.js';
 import { type Call, Messages } from './messages.js';
-import { isCutOff, isWithin, type Plan, type Role } from './plan.js';
+import { isCutOff, isWithin, type Period, type Plan, quotaOf, type Role } from './plan.js';
 
 const DNS_SAMPLE = 3;
 const LATE_CALLS = 5;
@@ -55,6 +56,12 @@ export class PlanTrial {
     );
     this.latecomer = plan.lateJoin && new Latecomer(this.cluster, this.fleet, plan.lateJoin);
     this.lateCalls = Array.from({ length: LATE_CALLS }, () => this.messages.draw(this.dice));
+    const { cluster } = this;
+    const { shortage } = plan;
+    if (shortage)
+      cluster.cpu = new QuotaCpu(cluster.network, this.dice.fork(), host =>
+        quotaOf(shortage, host, cluster.now - this.startedAt),
+      );
   }
 
   run(): Promise<Run> {
@@ -193,6 +200,10 @@ export class PlanTrial {
     });
   }
 
+  private recoveryMs({ atMs, forMs }: Period): number {
+    return Math.max(0, this.messages.lastLateAt - (this.startedAt + atMs + forMs));
+  }
+
   private figures(traffic: Figures): Figures {
     const { cluster, database, plan, missed } = this;
     // The traffic of `distribute` can change every column, so a build without it sets no standard.
@@ -204,6 +215,7 @@ export class PlanTrial {
       ...database?.figures,
       ...traffic,
       ...(plan.cache?.hasMistake && { hiddenMistakes: findings === 0 ? 1 : 0 }),
+      ...(plan.shortage && { recoveryMs: this.recoveryMs(plan.shortage) }),
       missed: missed - notices,
       closeMs: this.fleet.longestCloseMs,
       warnings: cluster.warnings.length - findings - notices,

@@ -19,6 +19,7 @@ export interface Plan {
   readonly mix?: MixPlan;
   readonly lateJoin?: LateJoinPlan;
   readonly failures?: FailuresPlan;
+  readonly shortage?: ShortagePlan;
 }
 
 export interface Period {
@@ -140,8 +141,21 @@ export interface FailuresPlan {
   readonly attempts: number;
 }
 
-/** Whether the network neither drops nor reorders datagrams. */
-export function hasHealthyNetwork({ network, limit, downlinks, partition, lateJoin }: Plan): boolean {
+/** All instances have a CPU quota, which for some is too small during the period. Quotas are ms in each 100 ms. */
+export interface ShortagePlan extends Period {
+  readonly instances: 'one' | 'every-other' | 'all';
+  readonly usualQuotaMs: number;
+  readonly quotaMs: number;
+}
+
+export function quotaOf(shortage: ShortagePlan, host: number, ms: number): number {
+  const isShort = { one: host === 0, 'every-other': host % 2 === 0, all: true }[shortage.instances];
+  return isShort && isWithin(shortage, ms) ? shortage.quotaMs : shortage.usualQuotaMs;
+}
+
+/** Whether the network neither drops nor reorders datagrams. A socket that is not read drops them too. */
+export function hasHealthyNetwork({ network, limit, downlinks, partition, lateJoin, shortage }: Plan): boolean {
+  if (shortage) return false;
   const keepsOrder = network.reordering === 0 && (network.jitterMs === 0 || network.isJitterQueued);
   return keepsOrder && network.loss === 0 && !limit && !downlinks && !partition && lateJoin?.cause !== 'network';
 }
