@@ -46,7 +46,7 @@ export class Reminders {
     for (const listener of listeners) {
       const { lane } = listener;
       if (now - (this.sentAt.get(lane) ?? -Infinity) < WARNING_INTERVAL_MS || this.willNoticeGap(listener)) continue;
-      if (listener.needsReminder(now) && this.newsFor(listener).length > 0) this.remind(lane, listeners, now);
+      if (listener.signals.needsReminder(now) && this.newsFor(listener).length > 0) this.remind(lane, listeners, now);
     }
   }
 
@@ -63,7 +63,7 @@ export class Reminders {
   /** Gossip crosses a full link many times. To be rare, it carries the next warning too, which listeners apply later. */
   private warn(lane: Lane, listeners: ReadonlySet<ListenerSender>, now: number): void {
     const ofLane = [...listeners].filter(listener => listener.lane === lane);
-    const warnings = ofLane.flatMap(listener => listener.takeGossipedWarning(now) ?? []);
+    const warnings = ofLane.flatMap(listener => listener.signals.takeGossipedWarning(now) ?? []);
     const overdue = distinct(warnings.flatMap(warning => warning.overdue));
     const nextOverdue = distinct(warnings.flatMap(warning => warning.nextOverdue));
     this.gossip(lane, nextOverdue, now, { late: lane.last, overdue });

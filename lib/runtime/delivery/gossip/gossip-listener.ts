@@ -1,6 +1,6 @@
 import { type GossipProgress, TYPICAL_SEGMENT_BYTES } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../routing/directory/interest.js';
-import type { Recipient } from '../direct/listener-sender.js';
+import type { Recipient } from '../direct/recipient.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type HandlerReport, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';
 import { WAIT_RATIO } from '../pacing/wait-budget.js';

@@ -10,7 +10,7 @@ import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { channelOf } from '../../messaging/channels/channel.js';
 import type { Addressing } from '../direct/audiences.js';
 import type { DirectSender } from '../direct/direct-sender.js';
-import type { Recipient } from '../direct/listener-sender.js';
+import type { Recipient } from '../direct/recipient.js';
 import type { GossipRun } from '../log/gossip-order.js';
 import type { Lane } from '../log/lane.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';

@@ -111,7 +111,7 @@ export abstract class PacedListener extends Consumer {
   }
 
   /** The bytes that it has confirmed in about the last second. */
-  protected rateAt(now: number): number {
+  rateAt(now: number): number {
     this.advancePeriod(now);
     return this.recentBytes + this.earlierBytes;
   }
