@@ -66,6 +66,7 @@ export class GwyhEngine {
     const peer = peers.ofSession(session);
     if (peer === undefined) return;
     peers.received(peer, session, now);
+    this.context.pressure.heardAt = now;
     const { isProbed } = peer;
     if (isProbed) liveness.probes.reached(peer.id);
     const hasMoved = !peer.address.receivedFrom(from) && counter === session.highestReceived;
@@ -85,9 +86,16 @@ export class GwyhEngine {
     if (this.hasLeft) return;
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
     this.context.overload.woke(lateMs, now);
+    this.context.pressure.woke(lateMs, now);
     this.now = now;
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);
+    this.coordinator.heartbeats.announceDelay(now);
+  }
+
+  /** Reports that a late timer has waited this much longer for the socket to be read, and in vain. */
+  fellBehind(now: number, ms: number): void {
+    this.context.pressure.woke(ms, now);
   }
 
   /** Reports how long the host worked while input or events waited. Long delays shrink the receive window. */
@@ -178,7 +186,6 @@ export class GwyhEngine {
       | 'streams'
       | 'isBypassed'
       | 'canRelay'
-      | 'congestedAt'
       | 'isCongested'
     >
   > {

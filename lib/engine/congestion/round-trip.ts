@@ -1,3 +1,4 @@
+import { RoundTripEstimator } from '../base/round-trip-estimator.js';
 import { WindowedMinimum } from './windowed-minimum.js';
 
 /** Window of the min round trip, ms. A longer one adapts slowly to a longer route; a shorter one is noisy. */
@@ -8,27 +9,6 @@ export const ROUND_TRIP_WINDOW_MS = 60_000;
  * that has become distant; a shorter one changes feeds by chance.
  */
 export const NEARNESS_WINDOW_MS = 180_000;
-
-/**
- * A smoothed round trip and its mean deviation, as in RFC 6298. Heartbeats, receiver reports and unicast acks each keep
- * one, because their samples include different waits: none, the path's queue, and the ack delay.
- */
-export class RoundTripEstimator {
-  /** Undefined before the first sample. */
-  smoothedMs: number | undefined;
-  deviationMs = 0;
-
-  add(ms: number): void {
-    const before = this.smoothedMs ?? ms;
-    this.deviationMs += (Math.abs(ms - before) - this.deviationMs) / 4;
-    this.smoothedMs = before + (ms - before) / 8;
-  }
-
-  limit(maxMs: number): void {
-    this.smoothedMs &&= Math.min(this.smoothedMs, maxMs);
-    this.deviationMs = Math.min(this.deviationMs, maxMs);
-  }
-}
 
 /** Measures the round trip of one link from heartbeats and their replies. */
 export class RoundTrip extends RoundTripEstimator {

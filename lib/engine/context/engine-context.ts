@@ -7,6 +7,7 @@ import { Counters } from './counters.js';
 import type { EngineEvent } from './engine-event.js';
 import type { EngineOptions } from './engine-options.js';
 import { Overload } from './overload.js';
+import { Pressure } from './pressure.js';
 import { SpeculationBudget } from './speculation-budget.js';
 
 /** Frame slab size. Trades the number of allocations against the memory that one queued frame retains. */
@@ -18,6 +19,7 @@ export class EngineContext {
   readonly counters = new Counters();
   readonly events = new Fifo<EngineEvent>();
   readonly overload = new Overload();
+  readonly pressure = new Pressure();
   /** Pays for gossip that goes to a feed after a loss. Unicast has its own, so that neither starves the other. */
   readonly gossipBudget = new SpeculationBudget();
   /** Writes one frame at a time. */

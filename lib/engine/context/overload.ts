@@ -17,10 +17,6 @@ export const WINDOW_DOUBLING_MS = 500;
 const MIN_RECOVERY_MS = 500;
 const MAX_RECOVERY_MS = 3_000;
 
-/** The weight of a timer in the mean lateness, and the most that one counts, ms. A single stall must not starve a node. */
-const LATENESS_GAIN = 1 / 16;
-const MAX_LATENESS_MS = 250;
-
 /**
  * Shrinks the receive window while the node is overloaded. Data then waits in the senders' bounded priority queues
  * instead of in the local socket, ahead of heartbeats.
@@ -28,18 +24,10 @@ const MAX_LATENESS_MS = 250;
 export class Overload {
   /** How often the window was cut. */
   cuts = 0;
-  /** When a timer last found the node starved. */
-  starvedAt = -Infinity;
   private ratio = 1;
   private overloadedAt = -Infinity;
   private cutAt = -Infinity;
   private behindUntil = -Infinity;
-  private meanLatenessMs = 0;
-
-  /** Whether the process waits for the CPU all the time. Other members on its machine then answer late too. */
-  get isStarved(): boolean {
-    return this.meanLatenessMs >= OVERLOAD_MS;
-  }
 
   /** Records the processing delay of an input. */
   waited(ms: number, now: number): void {
@@ -56,9 +44,6 @@ export class Overload {
 
   /** Records a timer's lateness. It leaves the window alone, because less input would not shorten a stall. */
   woke(lateMs: number, now: number): void {
-    const countedMs = Math.min(MAX_LATENESS_MS, Math.max(0, lateMs));
-    this.meanLatenessMs += LATENESS_GAIN * (countedMs - this.meanLatenessMs);
-    if (this.isStarved) this.starvedAt = now;
     if (lateMs < OVERLOAD_MS) return;
     // The longer the stall, the more input has piled up.
     const recoveryMs = Math.min(Math.max(MIN_RECOVERY_MS, 2 * lateMs), MAX_RECOVERY_MS);

@@ -194,9 +194,9 @@ export class AntiEntropy {
 
   private wait(peer: Peer, now: number): void {
     const usualMs = PAGE_ROUND_TRIPS * (peer.roundTrip.smoothedMs ?? Infinity) + PAGE_SPREAD_MS;
-    const { overload, timers } = this.context;
+    const { pressure, timers } = this.context;
     // A peer on the same full machine reads the request late, and would then answer every repetition too.
-    if (overload.isStarved) timers.set(this.timer, now + PAGE_TIMEOUT_MS * 2 ** this.tries);
+    if (pressure.isStarved) timers.set(this.timer, now + PAGE_TIMEOUT_MS * 2 ** this.tries);
     else timers.set(this.timer, now + Math.min(this.backoff * usualMs, PAGE_TIMEOUT_MS));
   }
 }

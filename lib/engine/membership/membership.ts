@@ -157,7 +157,8 @@ export class Membership {
   /** Records timer lateness. After a stall, refutes possible suspicions preemptively if `mayAnnounce` allows it. */
   woke(now: number, lateMs: number, mayAnnounce: () => boolean): void {
     // Announcements from starting or constantly stalling nodes would flood the cluster and add to the load.
-    const isWell = this.hasSettled(now) && !this.updates.areMany(now) && this.health.isSteady;
+    const isSteady = this.health.isSteady && !this.context.pressure.isStarved;
+    const isWell = this.hasSettled(now) && !this.updates.areMany(now) && isSteady;
     this.health.woke(now, lateMs);
     if (!isWell || lateMs < STALL_RATIO * detectionMs(this.context.options.heartbeat)) return;
     this.updates.hurry(now);
@@ -258,7 +259,8 @@ export class Membership {
       (isResponsive || knowsAddress) && sender !== peer && peer.address.isFormer(updates.endpoint)
         ? { ...updates, endpoint: undefined }
         : updates;
-    const heldFor = held === undefined ? 0 : (now - held.changedAt) / detectionMs(this.context.options.heartbeat);
+    const heldMs = held === undefined ? 0 : now - held.changedAt - this.context.pressure.excusedMs(held.id, now);
+    const heldFor = heldMs / detectionMs(this.context.options.heartbeat);
     const isReported = sender !== undefined && held !== undefined;
     const record = isReported ? suspectFirst(reported, held, sender.id, heldFor) : reported;
     // Fast path: most records are duplicates while a cluster forms.

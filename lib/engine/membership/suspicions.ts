@@ -102,8 +102,8 @@ export class Suspicions {
   }
 
   private expire(suspicion: Suspicion, member: Member, now: number): void {
-    const { timers } = this.context;
-    const end = Math.max(this.endOf(suspicion, member, now), this.health.graceUntil);
+    const { timers, pressure } = this.context;
+    const end = Math.max(pressure.postpone(this.endOf(suspicion, member, now), now, member.id), this.health.graceUntil);
     if (now < end) return timers.set(suspicion.timer, end);
     if (this.host.hasReceivedSince(member, suspicion.since)) {
       suspicion.since = now;

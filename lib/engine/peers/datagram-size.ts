@@ -53,7 +53,7 @@ const ROUND_SLACK_MS = 25;
 type DatagramContent = 'control' | 'data' | 'repair';
 
 interface DatagramSizeHost {
-  roundTripMs(): number;
+  roundTripMs(now: number): number;
   /** `nextProbe` has a probe to send. */
   probeReady(): void;
   /** The path cannot carry every frame: datagrams above `maxBytes` are dropped. */
@@ -235,7 +235,7 @@ export class DatagramSize {
     if (verdict === undefined) {
       this.trial!.beginRound();
       this.host.probeReady();
-      return this.context.timers.set(this.timer, now + ROUND_SLACK_MS + this.host.roundTripMs());
+      return this.context.timers.set(this.timer, now + ROUND_SLACK_MS + this.host.roundTripMs(now));
     }
     if (isRaise) return this.raiseEnded(bytes, verdict, now);
     if (verdict === 'passed') return this.passed(bytes, now);

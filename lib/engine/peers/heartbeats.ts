@@ -3,7 +3,7 @@ import type { EngineContext } from '../context/engine-context.js';
 import type { HeartbeatOptions } from '../context/engine-options.js';
 import { PREVIOUS_SESSION_MS } from '../crypto/session-limits.js';
 import type { Session } from '../crypto/session.js';
-import { BRIDGE_SHIFT, Frame, ORIGIN_CLASSES, Role } from '../wire/frame.js';
+import { BRIDGE_SHIFT, DELAY_MASK, DELAY_SHIFT, Frame, ORIGIN_CLASSES, Role } from '../wire/frame.js';
 import { readHeartbeat, readHeartbeatReply, writeHeartbeat } from '../wire/link-frames.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { HeartbeatSchedule } from './heartbeat-schedule.js';
@@ -48,6 +48,9 @@ export const UNUSED_PEER_MS = 10_000;
 /** Unanswered heartbeats before indirect probing. With fewer, ordinary loss triggers indirect probes. */
 export const DIRECT_PROBES = 3;
 
+/** A swamped node tells its peers at this interval, ms. */
+const ANNOUNCE_MS = 15_000;
+
 /** What heartbeats carry of the member table. */
 interface GossipedMembership {
   readonly digest: number;
@@ -85,6 +88,8 @@ export interface HeartbeatListener {
  */
 export class Heartbeats {
   private readonly regular: HeartbeatSchedule;
+  /** The delay that all peers were last told of. */
+  private announced = { seconds: 0, at: -Infinity };
 
   constructor(
     private readonly context: EngineContext,
@@ -102,6 +107,24 @@ export class Heartbeats {
     this.send(peer, now);
   }
 
+  /**
+   * Tells the peers at once that this node is swamped, or twice as much as before. Its replies would come after they have
+   * suspected it. A reply to no heartbeat carries the roles, and draws no answer.
+   */
+  announceDelay(now: number): void {
+    const { pressure } = this.context;
+    const seconds = pressure.delaySeconds;
+    if (seconds === 0) return;
+    if (seconds < 2 * this.announced.seconds && now - this.announced.at < ANNOUNCE_MS) return;
+    this.announced = { seconds, at: now };
+    this.context.events.push({ type: 'starved' });
+    for (const peer of this.peers.all()) {
+      // A peer that is swamped too waits long enough by itself.
+      if (!pressure.isSwamped(peer.id, now))
+        this.peers.send(peer, Priority.control, this.encode(Frame.heartbeatReply, 0, peer));
+    }
+  }
+
   /** A link whose port is closed takes no turn in the heartbeats, as if they were lost. */
   portClosed(endpoint: Endpoint, now: number): void {
     if (this.peers.links.some(link => sameEndpoint(link.endpoint, endpoint))) this.regular.recordLoss(now);
@@ -112,13 +135,16 @@ export class Heartbeats {
     this.peers.retirePrevious(peer, now);
     if (peer.isLink) peer.heartbeat.linkedUntil = now;
     if (peer.current.isExpired(now) || now >= idleUntil(peer)) return this.listener.peerLost(peer, now);
-    const isEnding = peer.current.needsRekey(now) || now >= peer.current.expiry - PREVIOUS_SESSION_MS;
+    // A swamped node's handshake would time out, and be repeated again and again.
+    const wantsRekey = peer.current.needsRekey(now) && this.context.pressure.excusedMs(peer.id, now) === 0;
+    const isEnding = wantsRekey || now >= peer.current.expiry - PREVIOUS_SESSION_MS;
     if (isEnding) this.listener.handshakeNeeded(peer, now);
     if (peer.isSilent && now >= peer.heartbeat.overdueAt) {
       peer.heartbeat.overdueAt = Infinity;
       this.listener.heartbeatOverdue(peer, now);
     }
     if (now >= this.heartbeatDue(peer)) {
+      if (!peer.heartbeat.isAnswered) this.context.pressure.recordTimeout(peer.heartbeat.sentAt);
       this.send(peer, now);
       if (peer.isLink && peer.heartbeat.pings > DIRECT_PROBES)
         this.listener.linkSilent(peer, peer.heartbeat.firstPingAt, now);
@@ -175,6 +201,7 @@ export class Heartbeats {
       peer.heartbeat.answerRate += ANSWER_GAIN * (Number(i === answered) - peer.heartbeat.answerRate);
     const sentAt = unanswered.sentAtOf(answered);
     peer.roundTrip.sample(now - sentAt, now, heartbeat.waitedMs + waitedMs);
+    this.context.pressure.recordAnswer(sentAt, peer.roundTrip.minimumMs, now);
     unanswered.clear();
     this.listener.heartbeatAnswered(peer, sentAt, now);
     if (peer.roles.isFeed) this.setActive(peer, (roles & Role.subscribed) !== 0, now);
@@ -197,6 +224,7 @@ export class Heartbeats {
 
   /** Applies the peer's readiness and subscription request, subject to the link limits. */
   private applyRoles(peer: Peer, roles: number, now: number): void {
+    this.context.pressure.recordAnnouncement(peer.id, (roles >> DELAY_SHIFT) & DELAY_MASK, now);
     const isReady = (roles & Role.ready) !== 0;
     if (isReady !== peer.roles.isReady) {
       peer.roles.isReady = isReady;
@@ -250,6 +278,7 @@ export class Heartbeats {
   private encode(type: number, token: number, peer: Peer, waitedMs = 0): Uint8Array {
     const { writer } = this.context;
     let roles = peer.roles.ownBridge << BRIDGE_SHIFT;
+    roles |= this.context.pressure.delaySeconds << DELAY_SHIFT;
     if (peer.roles.isFeed) roles |= Role.feed;
     if (peer.roles.isRingFeed) roles |= Role.ring;
     if (peer.roles.isSubscriber) roles |= Role.subscribed;
@@ -262,6 +291,12 @@ export class Heartbeats {
   private heartbeatDue(peer: Peer): number {
     const regular = peer.isLink ? peer.heartbeat.nextAt : Infinity;
     if (peer.heartbeat.isAnswered) return regular;
+    const { sentAt } = peer.heartbeat;
+    // Twice as often as other frames, since a verdict needs several tries.
+    return Math.max(this.retryDue(peer, regular), sentAt + this.context.pressure.retryMs(peer.id, sentAt) / 2);
+  }
+
+  private retryDue(peer: Peer, regular: number): number {
     const { intervalMs } = this.context.options.heartbeat;
     const timeoutMs = replyTimeoutMs(peer, intervalMs);
     const isSought = (peer.isLink || peer.isProbed) && peer.isSilent;

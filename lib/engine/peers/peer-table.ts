@@ -265,13 +265,25 @@ export class PeerTable {
     const { maxMessageBytes } = this.context.options;
     const service = new Timer(at => this.listener.serviceDue(peer, at));
     const paced = new Timer(() => this.enqueue(peer));
+    const minRetryMs = (at: number): number => this.context.pressure.retryMs(peer.id, at);
     const size = new DatagramSize(this.context, {
-      roundTripMs: () => peer.flow.path.roundTripMs,
+      roundTripMs: at => Math.max(peer.flow.path.roundTripMs, minRetryMs(at)),
       probeReady: () => this.enqueue(peer),
       narrowed: maxBytes =>
         this.context.events.push({ type: 'narrow_path', id: peer.id, endpoint: peer.endpoint, maxBytes }),
     });
-    const peer: Peer = new Peer(session.remoteId, endpoint, zone, session, now, service, paced, maxMessageBytes, size);
+    const peer: Peer = new Peer(
+      session.remoteId,
+      endpoint,
+      zone,
+      session,
+      now,
+      service,
+      paced,
+      maxMessageBytes,
+      size,
+      minRetryMs,
+    );
     session.spreadRekey();
     this.byId.set(peer.id, peer);
     this.bySession.set(session.index, peer);

@@ -80,11 +80,12 @@ export class Peer {
     readonly paced: Timer,
     maxMessageBytes: number,
     readonly datagramSize: DatagramSize,
+    minRetryMs?: (now: number) => number,
   ) {
     this.idBytes = nodeIdToBytes(id);
     this.address = new PeerAddress(endpoint);
     this.heartbeat = new HeartbeatState(now);
-    this.flow = new Flow(!isLoopback(endpoint), this.roundTrip);
+    this.flow = new Flow(!isLoopback(endpoint), this.roundTrip, minRetryMs);
     this.outbox = new Outbox(outboxCapacity(maxMessageBytes));
     datagramSize.begin(isLoopback(endpoint));
     this.current = session;

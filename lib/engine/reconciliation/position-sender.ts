@@ -169,6 +169,10 @@ export class PositionSender {
   }
 
   private retransmit(now: number): void {
+    const { pressure, timers } = this.context;
+    const [oldest] = this.inFlight.values();
+    const dueAt = pressure.postpone(oldest!.sentAt, now, this.peer.id);
+    if (now < dueAt) return timers.set(this.retransmitTimer, dueAt);
     this.timeouts++;
     for (const { frame } of this.inFlight.values()) this.transmit(frame, now);
   }
@@ -178,6 +182,7 @@ export class PositionSender {
     this.peers.send(peer, Priority.control, frame);
     const backoffMs = Math.min(MAX_RETRANSMIT_MS, MIN_RETRANSMIT_MS * RETRANSMIT_BACKOFF ** this.timeouts);
     const roundTripMs = peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs;
-    this.context.timers.setEarlier(this.retransmitTimer, now + Math.max(backoffMs, 3 * roundTripMs));
+    const { timers, pressure } = this.context;
+    timers.setEarlier(this.retransmitTimer, now + Math.max(backoffMs, 3 * roundTripMs, pressure.retryMs(peer.id, now)));
   }
 }

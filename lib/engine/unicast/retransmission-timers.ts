@@ -1,6 +1,8 @@
+import type { NodeId } from '../base/node-id.js';
+import type { Pressure } from '../context/pressure.js';
 import type { Peer } from '../peers/peer.js';
 import { ACK_DELAY_MS, type AckAllowance } from './ack-delay.js';
-import type { LateAcks } from './late-acks.js';
+import { CONGESTION_MS, type LateAcks } from './late-acks.js';
 import type { PathMonitor } from './path-monitor.js';
 import type { PathSelector } from './path-selector.js';
 import type { SendStream } from './send-stream.js';
@@ -22,19 +24,24 @@ export class RetransmissionTimers {
   expiries = 0;
   /** Since when an overdue ack has been awaited. Infinity while none is overdue. */
   overdueSince = Infinity;
+  private armedAt = 0;
   /** Each is Infinity while it is not armed. */
   private timeoutAt = Infinity;
   private lossProbeAt = Infinity;
 
   constructor(
+    private readonly id: NodeId,
     private readonly selector: PathSelector,
     private readonly path: PathMonitor,
     private readonly acks: AckAllowance,
     private readonly lateAcks: LateAcks,
+    private readonly pressure: Pressure,
   ) {}
 
   get nextAt(): number {
-    return Math.min(this.timeoutAt, this.lossProbeAt);
+    // A shortage of CPU may have begun since the timers were armed.
+    const earliestAt = this.armedAt + this.pressure.retryMs(this.id, this.armedAt);
+    return Math.max(earliestAt, Math.min(this.timeoutAt, this.lossProbeAt));
   }
 
   get isTimeoutArmed(): boolean {
@@ -46,9 +53,9 @@ export class RetransmissionTimers {
     return Math.max(DIAL_RETRY_MS, 1.5 * this.selector.roundTripMs);
   }
 
-  /** For `isFull`, see `PathMonitor.backOff`. */
-  armTimeout(stream: SendStream, next: Peer | undefined, now: number, isFull: boolean): void {
-    this.timeoutAt = now + (next === undefined ? this.dialRetryMs : this.timeoutMs(stream, next, now, isFull));
+  armTimeout(stream: SendStream, next: Peer | undefined, now: number): void {
+    this.armedAt = now;
+    this.timeoutAt = now + (next === undefined ? this.dialRetryMs : this.timeoutMs(stream, next, now));
   }
 
   cancelTimeout(): void {
@@ -65,6 +72,7 @@ export class RetransmissionTimers {
   expire(now: number): Expiry | 'none' {
     if (now < this.nextAt) return 'none';
     this.expiries++;
+    this.pressure.recordTimeout(this.armedAt);
     this.lossProbeAt = Infinity;
     if (now < this.timeoutAt) return 'loss_probe';
     this.timeoutAt = Infinity;
@@ -89,9 +97,17 @@ export class RetransmissionTimers {
   }
 
   /** The retransmission timeout, with exponential backoff. */
-  private timeoutMs({ roundTrip, oldestSentAt }: SendStream, next: Peer, now: number, isFull: boolean): number {
+  private timeoutMs({ roundTrip, oldestSentAt }: SendStream, next: Peer, now: number): number {
     const expectedMs = roundTrip.smoothedMs ?? 2 * (next.roundTrip.smoothedMs ?? next.current.answeredAfterMs);
     const ackDelayMs = 2 * ACK_DELAY_MS.normal + this.acks.remainingMs(oldestSentAt ?? now, now);
-    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + ackDelayMs, now, isFull);
+    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + ackDelayMs, now, this.isAnythingFull);
+  }
+
+  /**
+   * Whether a full link or CPU may explain a silence. Only acks show congestion, so it counts as of the last one, and
+   * on any path: the stream that suffers most may have had none.
+   */
+  private get isAnythingFull(): boolean {
+    return this.pressure.isStarved || this.path.progressAt - this.pressure.congestedAt < CONGESTION_MS;
   }
 }

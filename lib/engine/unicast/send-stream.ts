@@ -1,7 +1,7 @@
 import { NO_BYTES } from '../base/limits.js';
-import { RoundTripEstimator } from '../congestion/round-trip.js';
+import { RoundTripEstimator } from '../base/round-trip-estimator.js';
 import { type AckMode, MAX_ACK_RANGES, type UnicastAck, type UnicastData } from '../wire/unicast-frames.js';
-import { type AckDelay, isDelayed } from './ack-delay.js';
+import { ACK_DELAY_MS, type AckDelay, isDelayed } from './ack-delay.js';
 import { HEADER_BYTES, writeHeader } from './message-framing.js';
 import { RecoveryWindow } from './recovery-window.js';
 
@@ -147,12 +147,15 @@ export class SendStream {
   measure({ number, ranges, hasLost }: UnicastAck, isRelayed: boolean, now: number): number | undefined {
     const isImmediate = isRelayed || hasLost || ranges.length > 0;
     if (number <= this.ackedNumber || (!isImmediate && this.acked >= this.promptUntil)) return undefined;
-    for (const chunk of this.chunks) {
-      const transmission = transmissionOf(chunk, number);
-      if (transmission !== undefined)
-        return isImmediate || transmission.ackMode === 'prompt' ? now - transmission.sentAt : undefined;
-    }
-    return undefined;
+    const transmission = this.findTransmission(number);
+    if (transmission === undefined) return undefined;
+    return isImmediate || transmission.ackMode === 'prompt' ? now - transmission.sentAt : undefined;
+  }
+
+  /** When the transmission that a new ack answers has left, plus the delay that it allows. Call before `onAck`. */
+  ackDueAt({ number }: UnicastAck): number | undefined {
+    const transmission = number > this.ackedNumber ? this.findTransmission(number) : undefined;
+    return transmission && transmission.sentAt + ACK_DELAY_MS[transmission.ackMode];
   }
 
   /**
@@ -234,6 +237,14 @@ export class SendStream {
 
   private get sendLimit(): number {
     return Math.min(this.end, this.acked + UNICAST_WINDOW_BYTES);
+  }
+
+  private findTransmission(number: number): Transmission | undefined {
+    for (const chunk of this.chunks) {
+      const transmission = transmissionOf(chunk, number);
+      if (transmission !== undefined) return transmission;
+    }
+    return undefined;
   }
 
   private takeNew(maxBytes: number, now: number): Chunk {

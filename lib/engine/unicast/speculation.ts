@@ -115,7 +115,8 @@ export class Speculation {
     this.testedIdleMs = 0;
     // Nodes that start together on one machine would keep its CPU full with copies, and with the relays' handshakes.
     const canWait = !this.selector.reportsCut && !this.hasMemberRelayed;
-    if (canWait && this.context.overload.isStarved && silentMs < STARVED_SILENCE_MS) return;
+    if (canWait && this.context.pressure.isStarved && silentMs < STARVED_SILENCE_MS) return;
+    if (silentMs < this.context.pressure.sparedMs(this.id, now)) return;
     // Under pressure, only a long silence says that another path could do better.
     if (silentMs < (this.isUnderPressure(now) ? DIAL_MS : this.lateAcks.allowanceMs(now))) return;
     if (silentMs >= DIAL_MS) this.selector.liftConfinement();
@@ -195,9 +196,10 @@ export class Speculation {
     return this.isBusy(now) || this.selector.delay.isRising;
   }
 
-  /** Whether the path is known to be full, or this node waits for the CPU. */
+  /** Whether the path is known to be full, or either end waits for the CPU. */
   private isBusy(now: number): boolean {
-    return this.lateAcks.isCongested(now) || this.context.overload.isBehind(now);
+    const { overload, pressure } = this.context;
+    return this.lateAcks.isCongested(now) || overload.isBehind(now) || pressure.retryMs(this.id, now) > 0;
   }
 
   private sendBeforeHandshake(data: UnicastData, now: number): void {

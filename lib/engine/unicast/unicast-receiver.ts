@@ -92,7 +92,8 @@ export class UnicastReceiver {
   /** Lets data on the direct path carry the pending ack, unless that has a gap to report. */
   piggybackAck(writer: MessagePackWriter): void {
     const { stream } = this;
-    if (stream.ackAt < Infinity && !stream.hasGap) writeUnicastAck(writer, stream.takeAck(true));
+    if (stream.ackAt < Infinity && !stream.hasGap)
+      writeUnicastAck(writer, stream.takeAck(true), this.context.pressure.delaySeconds);
   }
 
   /** Frees the buffers when the member has departed. */
@@ -118,7 +119,7 @@ export class UnicastReceiver {
   private takeAck(isDirect: boolean): Uint8Array {
     const { writer } = this.context;
     writer.reset();
-    writeUnicastAck(writer, this.stream.takeAck(isDirect));
+    writeUnicastAck(writer, this.stream.takeAck(isDirect), this.context.pressure.delaySeconds);
     return writer.take();
   }
 }

@@ -33,8 +33,6 @@ const MAX_DEPARTED = 4_096;
 export class Unicast implements ConnectionHost {
   /** Queued and unacknowledged bytes for all members. */
   queuedBytes = 0;
-  /** When an ack last came on any congested path, monotonic ms. */
-  congestedAt = -Infinity;
   readonly budget = new SpeculationBudget();
   readonly promptAcks = new Set<Connection>();
   readonly relays: Relays;
@@ -236,7 +234,8 @@ export class Unicast implements ConnectionHost {
 
   dial(id: NodeId, now: number): void {
     const endpoint = this.members.get(id)?.endpoint;
-    if (endpoint !== undefined) this.handshakes.dial(now, endpoint, id, this.expectedRoundTripMs(id));
+    const roundTripMs = this.expectedRoundTripMs(id) + this.context.pressure.retryMs(id, now);
+    if (endpoint !== undefined) this.handshakes.dial(now, endpoint, id, roundTripMs);
   }
 
   probeIndirectly(id: NodeId, round: number): void {

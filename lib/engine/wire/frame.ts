@@ -85,6 +85,10 @@ export const ORIGIN_CLASSES = 6;
 /** The roles hold a bit for each class that the link carries as a bridge, from this bit on. */
 export const BRIDGE_SHIFT = 4;
 
+/** The seven role bits after those of a bridge say how many seconds the answers of a swamped sender may take. */
+export const DELAY_SHIFT = BRIDGE_SHIFT + ORIGIN_CLASSES;
+export const DELAY_MASK = 127;
+
 /** Elements of the frames of a fixed shape, their type included. */
 export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.heartbeat]: 4,

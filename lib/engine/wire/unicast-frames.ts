@@ -53,6 +53,8 @@ export interface UnicastAck {
   readonly lag?: number;
   /** Whether that path has skipped a number since the last ack. */
   readonly hasLost?: boolean;
+  /** How long the answers of a swamped sender may take. */
+  readonly delaySeconds?: number;
 }
 
 export function writeUnicastData(
@@ -90,15 +92,18 @@ export function readUnicastData(reader: MessagePackReader, length = 5): UnicastD
 export function writeUnicastAck(
   writer: MessagePackWriter,
   { number, offset, ranges, lag = 0, hasLost }: UnicastAck,
+  delaySeconds = 0,
 ): void {
   const direct = 2 * Math.min(lag, 2 ** 30) + (hasLost ? 1 : 0);
-  writer.array(direct > 0 ? 5 : 4);
+  const optional = delaySeconds > 0 ? 2 : Number(direct > 0);
+  writer.array(4 + optional);
   writer.uint(Frame.unicastAck);
   writer.uint(number);
   writer.uint(offset);
   writer.array(ranges.length);
   for (let i = 0; i < ranges.length; i++) writer.uint(ranges[i]! - (i === 0 ? offset : ranges[i - 1]!));
-  if (direct > 0) writer.uint(direct);
+  if (optional > 0) writer.uint(direct);
+  if (optional > 1) writer.uint(delaySeconds);
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
@@ -111,8 +116,11 @@ export function readUnicastAck(reader: MessagePackReader, elements = 4): Unicast
   let end = offset;
   while (ranges.length < length && !reader.failed) ranges.push((end += reader.uint()));
   if (!Number.isSafeInteger(end)) reader.fail();
-  const direct = readOptional(reader, elements - 4);
-  return reader.failed ? undefined : { number, offset, ranges, lag: Math.floor(direct / 2), hasLost: direct % 2 > 0 };
+  const direct = elements > 4 ? reader.uint() : 0;
+  const delaySeconds = readOptional(reader, elements - 5);
+  return reader.failed
+    ? undefined
+    : { number, offset, ranges, lag: Math.floor(direct / 2), hasLost: direct % 2 > 0, delaySeconds };
 }
 
 /** Reads the first of the remaining elements, or 0, and skips the others. */

@@ -11,7 +11,7 @@ it.each([
   const cluster = new NodeCluster(1);
   const caches = [];
   const [writer] = await cluster.add(5, node => caches.push(new GwyhCache(node, { ttlMs: Infinity })));
-  writer['engine'].unicast.congestedAt = congestedAt;
+  writer['engine'].context.pressure.congestedAt = congestedAt;
   cluster.cut(cluster.instances[0], cluster.instances[4]);
   for (const key of ['a', 'b', 'c']) {
     await caches[4].wrap(key, () => 'old');
@@ -40,14 +40,14 @@ it('a cache is not stale for 15 s if congestion begins while the writer still tr
   await caches[0].invalidate('a');
   await cluster.pass(9_000, 50);
   expect(caches[4].has('a')).toBe(true);
-  unicast.congestedAt = Infinity;
+  writer['engine'].context.pressure.congestedAt = Infinity;
   await cluster.pass(6_000, 50);
   expect(caches[4].has('a')).toBe(false);
 });
 
 it('a cache is not stale for 15 s if a congested writer learns of it only after an invalidation', async () => {
   const { cluster, caches, writer } = await startCaches();
-  writer['engine'].unicast.congestedAt = Infinity;
+  writer['engine'].context.pressure.congestedAt = Infinity;
   const { audiences } = writer['running'].messaging.events.sender;
   await caches[0].invalidate('b');
   await cluster.pass(100, 50);

@@ -7,7 +7,11 @@ import { NodeCluster } from '../../support/nodes/node-cluster.js';
 function startOnOneCore(size, slowdown) {
   const cluster = new NodeCluster(1);
   const cpu = new SharedCpu(cluster.network);
-  const slowCpu = { requestTurn: cpu.requestTurn.bind(cpu), charge: (host, ms) => cpu.charge(host, slowdown * ms) };
+  const slowCpu = {
+    costs: cpu.costs,
+    requestTurn: cpu.requestTurn.bind(cpu),
+    charge: (host, ms) => cpu.charge(host, slowdown * ms),
+  };
   for (let host = 0; host < size; host++) {
     const { network } = new EventLoop(cluster.network, slowCpu, host);
     const node = cluster.create({ network, peers: ['10.0.0.1:6969'] });

@@ -12,7 +12,7 @@ async function startCongested() {
   const bystanders = [];
   for (const _ of upTo(5)) bystanders.push(await addHost(hosts, { other: null }));
   await joinAll(hosts);
-  emitter.node['engine'].unicast.congestedAt = Infinity;
+  emitter.node['engine'].context.pressure.congestedAt = Infinity;
   return { hosts, emitter, orders, mails, bystanders };
 }
 
@@ -63,7 +63,7 @@ it.each([
   for (const _ of upTo(2)) replicas.push(await addHost(hosts, { paid: null }, { service: 'billing' }));
   const other = await addHost(hosts, { paid: null }, { service: 'mail' });
   await joinAll(hosts);
-  emitter.node['engine'].unicast.congestedAt = congestedAt;
+  emitter.node['engine'].context.pressure.congestedAt = congestedAt;
   hosts.cut(emitter, replicas[0]);
   emitter.client.forService('billing').emit('paid', { id: 1 });
   await hosts.pass(15_000, 50);

@@ -14,7 +14,6 @@ export class UnicastLab extends EngineLab {
   readonly zones = new Map([[MEMBER, 'there']]);
   readonly members = { isLive: id => this.zones.has(id), get: id => ({ zone: this.zones.get(id) }) };
   readonly relays = new Relays(this.context, this.peers, this.members, (id, now) => this.dial(id, now));
-  congestedAt = -Infinity;
   readonly promptAcks = new Set();
   readonly budget = new SpeculationBudget();
   readonly early = {

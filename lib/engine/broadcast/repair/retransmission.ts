@@ -237,7 +237,8 @@ export class Retransmission {
       this.context.counters.repairsRequested++;
     }
     const roundTrips = peer === undefined ? 0 : REPAIR_RETRY_ROUND_TRIPS * roundTripMs(peer);
-    request.retryAt = now + Math.max(timeoutMs, roundTrips) + missing * REPAIR_SEGMENT_MS;
+    const minRetryMs = peer === undefined ? 0 : this.context.pressure.retryMs(peer.id, now);
+    request.retryAt = now + Math.max(timeoutMs, roundTrips, minRetryMs) + missing * REPAIR_SEGMENT_MS;
     request.sentTo(peer, wanted.at(-2)! + wanted.at(-1)! - 1, now);
   }
 

@@ -182,7 +182,9 @@ export class IhaveSender {
     }
     link.isIhaveQueued = true;
     queue.due.push(link);
-    this.context.timers.setEarlier(queue.timer, Math.max(at, queue.lastAt + pauseMs));
+    const { timers, pressure } = this.context;
+    const pausedUntil = queue.lastAt + Math.max(pauseMs, pressure.retryMs(link.peer.id, at));
+    timers.setEarlier(queue.timer, Math.max(at, pausedUntil));
   }
 
   /** Sends the queued IHAVEs that are still needed. */

@@ -94,7 +94,7 @@ export class LateSignals {
     const { backlog, lane } = this.listener;
     if (this.silence(now) === 'cut') this.beginGrace(now);
     if (backlog.oldest === undefined) return;
-    const lateAt = Math.max(backlog.oldest.at + LATE_MS, this.graceUntil);
+    const lateAt = Math.max(backlog.oldest.at + LATE_MS, this.graceUntil) + this.sparedMs(now);
     const isGossipDue = now >= lateAt && this.stream(now) !== 'quick' && !this.isWarnedUntil(now - GOSSIP_INTERVAL_MS);
     if (isGossipDue) this.host.gossipWarning(lane);
     const warnAt = Math.max(lateAt, this.nextWarningAt);
@@ -119,13 +119,19 @@ export class LateSignals {
     const { listener, host } = this;
     const { member, backlog } = listener;
     if (member.isVisitor || !listener.isOwedAnything) return false;
-    if (!listener.isUnreachable(WARNING_INTERVAL_MS, now) && !this.hasMissedForewarning(now)) return false;
+    const heardUntil = now - this.sparedMs(now);
+    if (!listener.isUnreachable(WARNING_INTERVAL_MS, heardUntil) && !this.hasMissedForewarning(heardUntil))
+      return false;
     if (member.isDown) return !backlog.isForService && host.canGossip(member.id, member.silentSince);
     if (this.awaitsNextWarning(now) && now >= this.graceUntil) return false;
     if (!listener.isCalm(now)) return !this.isWarnedUntil(now - WARNING_INTERVAL_MS);
     // Congestion may yet begin while relays are tried, and a reminder would then come too late.
     const isToldByNotices = listener.usesNotices && !backlog.isForService;
     return !isToldByNotices && host.canGossip(member.id, member.silentSince);
+  }
+
+  private sparedMs(now: number): number {
+    return this.host.parts.engine.context.pressure.sparedMs(this.listener.member.id, now);
   }
 
   private stream(now: number): StreamState {
@@ -142,7 +148,7 @@ export class LateSignals {
     if (now - listener.member.silentSince < FALLBACK_MS) return 'none';
     if (listener.isCalm(now)) return 'cut';
     const heardAt = engine.peer(listener.member.id)?.lastReceivedAt ?? -Infinity;
-    const isComplete = now - Math.max(heardAt, engine.unicast.congestedAt) >= CUT_OFF_MS;
+    const isComplete = now - Math.max(heardAt, engine.context.pressure.congestedAt) >= CUT_OFF_MS;
     return isComplete && listener.isUnreachable(CUT_OFF_MS, now) ? 'cut' : 'pressure';
   }
 

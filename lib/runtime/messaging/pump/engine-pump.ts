@@ -433,6 +433,8 @@ export class EnginePump {
       return this.network.endOfTurn(this.catchUp);
     }
     this.catchUpTurns = 0;
+    const readingMs = now - this.catchUpPeriod.startedAt;
+    if (isUnread && readingMs >= LATE_MS) this.engine.fellBehind(now, readingMs);
     this.engine.waited(now, this.catchUpPeriod.workMs(now));
     this.timeout();
   };

@@ -47,24 +47,6 @@ describe('a node whose timer is late', () => {
   });
 });
 
-const wake = (count, lateMs) => Array.from({ length: count }, () => overload.woke(lateMs, 0));
-
-describe('a node is starved', () => {
-  it('while its timers keep firing late', () => {
-    wake(10, 100);
-    expect(overload.isStarved).toBe(true);
-    wake(20, 1);
-    expect(overload.isStarved).toBe(false);
-  });
-
-  it('neither by one long stall, nor by a short one before every fourth timer', () => {
-    wake(1, 60_000);
-    expect(overload.isStarved).toBe(false);
-    for (let i = 1; i <= 80; i++) wake(1, i % 4 === 0 ? 60 : 1);
-    expect(overload.isStarved).toBe(false);
-  });
-});
-
 describe('an overloaded node', () => {
   it('cuts its window in proportion to the delay', () => {
     overload.waited(OVERLOAD_MS * 1.25, 1_000);

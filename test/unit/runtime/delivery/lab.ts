@@ -1,3 +1,4 @@
+import { Pressure } from '../../../../lib/engine/context/pressure.js';
 import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
 import { Delivery } from '../../../../lib/runtime/lifecycle/events/delivery.js';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
@@ -226,7 +227,7 @@ class CountingMeter {
 /** One node's real delivery on a scripted engine, so that a test decides what arrives, and when. */
 export class Lab extends Clock {
   canRelay = false;
-  congestedAt = -Infinity;
+  readonly pressure = new Pressure();
   readonly handlers = new Map();
   readonly members = new Map();
   readonly self = new Member(this, `${'e'.repeat(16)}67777968${'e'.repeat(8)}`);
@@ -397,7 +398,7 @@ function createEngine(lab) {
     lastSequence: 0,
     waitingEvents: 0,
     unconfirmedMessages: 0,
-    context: { counters: lab.counters, options: lab.settings },
+    context: { counters: lab.counters, options: lab.settings, pressure: lab.pressure },
     poller: { evicted: 0, lead: { maxUnsettled: 100, maxInFlight: 100 } },
     get now() {
       return lab.time;
@@ -423,9 +424,6 @@ function createEngine(lab) {
     unicast: {
       withdraw: () => true,
       canRelay: () => lab.canRelay,
-      get congestedAt() {
-        return lab.congestedAt;
-      },
       isCongested: id => lab.get(id).isCongested,
       queuedFor: id => (lab.get(id).isAcknowledged ? 0 : 1),
       busySince: id => (lab.get(id).isAcknowledged ? Infinity : 0),

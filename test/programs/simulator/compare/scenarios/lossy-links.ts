@@ -17,6 +17,7 @@ const STALLING_LISTENER: Omit<Scenario, 'name'> = {
   createCpu(network, random) {
     const throttled = new ThrottledCpu(network, random);
     return {
+      costs: throttled.costs,
       requestTurn(host, turn) {
         if (host === 0) throttled.requestTurn(host, turn);
         else network.schedule(network.now(), turn);

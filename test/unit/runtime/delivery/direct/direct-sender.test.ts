@@ -384,7 +384,7 @@ describe('around a silent path', () => {
   });
 
   it('gossip carries no events for a minute after congestion', () => {
-    lab.congestedAt = lab.now() - 50_000;
+    lab.pressure.congestedAt = lab.now() - 50_000;
     expect([9_000, 1_500].map(ms => (lab.pass(ms), takeNotices()))).toEqual([[], [1, 'poll']]);
   });
 

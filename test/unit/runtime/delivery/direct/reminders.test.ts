@@ -6,7 +6,7 @@ const ORDERS = { names: [], wildcards: ['order.*'] };
 let lab, bystander;
 beforeEach(() => {
   lab = new Lab();
-  lab.congestedAt = Infinity;
+  lab.pressure.congestedAt = Infinity;
   bystander = lab.add({ names: ['other'] });
 });
 

@@ -1,0 +1,170 @@
+import type { NodeId } from '../base/node-id.js';
+import { put } from '../base/put.js';
+import { AnswerTime } from './answer-time.js';
+import { OVERLOAD_MS } from './overload.js';
+
+/** The weight of a timer in the mean lateness, and the most that one counts, ms. A single stall must not starve a node. */
+const LATENESS_GAIN = 1 / 16;
+const MAX_LATENESS_MS = 250;
+
+/** Near its limit, a node is starved now and then. Its shortage ends after this long without that, ms. */
+const SHORTAGE_MS = 5_000;
+
+/** A node is swamped once an answer may take this long, ms. */
+const SWAMPED_MS = 1_500;
+
+/** A timer that is set does not notice the end of the shortage, so a retry waits this long at most, ms. */
+const MAX_RETRY_MS = 10_000;
+
+/** So much silence is excused at most, ms. The excuse fades slowly, because other members may need longer to work off their input. */
+const MAX_EXCUSED_MS = 120_000;
+const EXCUSE_HALF_LIFE_MS = 4_000;
+const EXCUSE_REVIEW_MS = 1_000;
+
+/** A member's announcement outlasts its own delay by the longest time between two heartbeats, ms. */
+const ANNOUNCEMENT_MS = 20_000;
+const MAX_ANNOUNCEMENTS = 1_024;
+
+/** A few notices can keep a link or a CPU full, so pressure is remembered for this long, ms. */
+const CALM_MS = 60_000;
+
+/**
+ * Knows whether a full link or CPU explains a silence. Whatever the node sends because of that silence would prolong it.
+ * Times are monotonic ms.
+ *
+ * | State     | Sign                                                 | The node                                          |
+ * | --------- | ---------------------------------------------------- | ------------------------------------------------- |
+ * | Congested | A stream has lost a frame beside a queue             | Is not calm                                       |
+ * | Starved   | Timers are late                                      | Repeats nothing sooner than answers take          |
+ * | Swamped   | It is starved, and the quickest answers take seconds | Is not calm, and postpones its verdicts on others |
+ *
+ * A swamped node announces that, and its peers then treat it as it treats them.
+ */
+export class Pressure {
+  /** When an ack last came on any congested path. */
+  congestedAt = -Infinity;
+  /** When a timer last found the node starved. */
+  starvedAt = -Infinity;
+  /** When a packet of any peer was last read. */
+  heardAt = -Infinity;
+  private meanLatenessMs = 0;
+  private lastLateMs = 0;
+  /** Set during a shortage of CPU. */
+  private answers: AnswerTime | undefined;
+  /** What swamped members have announced. */
+  private readonly announced = new Map<NodeId, { readonly ms: number; readonly until: number }>();
+  private anySwampedUntil = -Infinity;
+  /** The excuse fades from this value and time. */
+  private readonly peak = { ms: 0, at: -Infinity };
+
+  /** Whether the process waits for the CPU all the time. Other members on its machine then answer late too. */
+  get isStarved(): boolean {
+    return this.meanLatenessMs >= OVERLOAD_MS;
+  }
+
+  get isShortOfCpu(): boolean {
+    return this.answers !== undefined;
+  }
+
+  /** What this node announces: how many seconds its answers may take. 0 unless it is swamped. */
+  get delaySeconds(): number {
+    const ms = this.isStarved ? this.answers!.timeoutMs : 0;
+    return ms < SWAMPED_MS ? 0 : Math.ceil(Math.min(MAX_EXCUSED_MS, ms) / 1_000);
+  }
+
+  /** Whether the member has announced that it is swamped. */
+  isSwamped(id: NodeId, now: number): boolean {
+    return this.announcedMs(id, now) > 0;
+  }
+
+  /** The least time before anything is sent to the member again. 0 unless one of the two is short of CPU. */
+  retryMs(id: NodeId, now: number): number {
+    // A frame and its answer each wait for a turn at both ends.
+    const ownMs = this.answers === undefined ? 0 : Math.max(this.answers.timeoutMs, 4 * this.meanLatenessMs);
+    return Math.min(MAX_RETRY_MS, Math.max(ownMs, this.announcedMs(id, now)));
+  }
+
+  /** Whether the node has been neither congested nor swamped lately, and the member is not swamped. */
+  isCalm(id: NodeId, now: number): boolean {
+    return now - Math.max(this.congestedAt, this.peak.at) >= CALM_MS && !this.isSwamped(id, now);
+  }
+
+  /** How much of the member's silence unread input may explain. 0 unless one of the two is swamped. */
+  excusedMs(id: NodeId, now: number): number {
+    return Math.max(this.ownExcuseMs(now), this.announcedMs(id, now));
+  }
+
+  /**
+   * How long a warning or a relayed copy would only add to the member's unread input. While other members are swamped,
+   * this one's announcement may be unread too. Otherwise it is healthy, and must not wait because of this node.
+   */
+  sparedMs(id: NodeId, now: number): number {
+    return now < this.anySwampedUntil ? this.excusedMs(id, now) : 0;
+  }
+
+  recordAnnouncement(id: NodeId, delaySeconds: number, now: number): void {
+    const { announced } = this;
+    if (delaySeconds === 0) return void announced.delete(id);
+    const ms = Math.min(MAX_EXCUSED_MS, 1_000 * delaySeconds);
+    const until = now + ms + ANNOUNCEMENT_MS;
+    put(announced, id, { ms, until }, MAX_ANNOUNCEMENTS);
+    this.anySwampedUntil = Math.max(this.anySwampedUntil, until);
+  }
+
+  /**
+   * When to review a verdict that is due at the deadline. It is due if that time has come.
+   * @param answerer the member, if it first has to read something of this node.
+   */
+  postpone(deadline: number, now: number, answerer?: NodeId): number {
+    const excusedMs = answerer === undefined ? this.ownExcuseMs(now) : this.excusedMs(answerer, now);
+    return Math.max(deadline, Math.min(deadline + excusedMs, now + EXCUSE_REVIEW_MS));
+  }
+
+  /** Records a timer's lateness. */
+  woke(lateMs: number, now: number): void {
+    const countedMs = Math.min(MAX_LATENESS_MS, Math.max(0, lateMs));
+    this.meanLatenessMs += LATENESS_GAIN * (countedMs - this.meanLatenessMs);
+    if (this.isStarved) {
+      this.starvedAt = now;
+      this.answers ??= new AnswerTime();
+      this.answers.lateMs = Math.min(lateMs, this.lastLateMs);
+    } else if (now - this.starvedAt >= SHORTAGE_MS) {
+      this.answers = undefined;
+    }
+    this.lastLateMs = lateMs;
+    this.raisePeak();
+  }
+
+  /** @param pathMs the round trip without waits. */
+  recordAnswer(sentAt: number, pathMs: number, now: number): void {
+    this.answers?.recordAnswer(sentAt, now - sentAt - pathMs);
+    this.raisePeak();
+  }
+
+  recordTimeout(sentAt: number): void {
+    this.answers?.recordTimeout(sentAt, this.heardAt);
+    this.raisePeak();
+  }
+
+  private announcedMs(id: NodeId, now: number): number {
+    const announcement = this.announced.size > 0 ? this.announced.get(id) : undefined;
+    return announcement !== undefined && now < announcement.until ? announcement.ms : 0;
+  }
+
+  private ownExcuseMs(now: number): number {
+    const { peak } = this;
+    if (now - peak.at >= CALM_MS) return 0;
+    const ms = peak.ms * 2 ** ((peak.at - now) / EXCUSE_HALF_LIFE_MS);
+    return ms < SWAMPED_MS / 2 ? 0 : ms;
+  }
+
+  private raisePeak(): void {
+    const { answers, peak, heardAt } = this;
+    if (answers === undefined) return;
+    const { timeoutMs } = answers;
+    // A node that hears nobody has no unread input, so its excuse fades.
+    if (timeoutMs < Math.max(SWAMPED_MS, this.ownExcuseMs(heardAt))) return;
+    peak.ms = Math.min(MAX_EXCUSED_MS, timeoutMs);
+    peak.at = heardAt;
+  }
+}

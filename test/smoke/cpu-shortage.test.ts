@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import { alwaysGossip } from '../support/nodes/gossip-only.js';
+import { startQuotaFleet } from '../support/nodes/quota-fleet.js';
+
+it('replicas with a little more CPU than they need deliver within a second', async () => {
+  const { run, shareWithin } = await startQuotaFleet();
+  const { events } = await run(30, 1.2);
+  await run(1);
+  expect(shareWithin(events, 1_000)).toBeGreaterThan(0.95);
+});
+
+it.each([
+  { short: 8, bystanders: 0 },
+  { short: 4, bystanders: 0 },
+  { short: 8, bystanders: 6 },
+  { short: 8, bystanders: 0, setUp: alwaysGossip },
+])('replicas with half the CPU that they need send less, and recover at once: %o', async ({ short, ...options }) => {
+  const { cluster, run, shareWithin, downs } = await startQuotaFleet(options);
+  const before = await run(5);
+  const during = await run(40, 0.4, short);
+  await run(5);
+  const after = await run(5);
+  expect(during.datagrams).toBeLessThan(before.datagrams);
+  expect([shareWithin(during.events, Infinity), shareWithin(after.events, 1_000), downs]).toEqual([1, 1, []]);
+  expect(cluster.instances[0].warnings).toContainEqual(expect.stringContaining('short of CPU'));
+});
+
+describe.each([
+  { quotaMs: 1.2, short: 8 },
+  { quotaMs: 0.7, short: 1 },
+  { quotaMs: 0.4, short: 8 },
+])('while the shortage lasts: %j', ({ quotaMs, short }) => {
+  it.each([
+    { emitter: 1, listener: 0, crashes: false },
+    { emitter: 0, listener: 1, crashes: false },
+    { emitter: 1, listener: 0, crashes: true },
+    { emitter: 0, listener: 1, crashes: true },
+  ])('a listener behind a cut path gets its event or raises missed: %j', async ({ emitter, listener, crashes }) => {
+    const { cluster, run, emit, missed } = await startQuotaFleet();
+    const { instances, nodes, network } = cluster;
+    await run(15, quotaMs, short);
+    cluster.cut(instances[emitter], instances[listener]);
+    const event = emit(emitter);
+    // Beside healthy senders, a listener falls half a minute behind with its input.
+    const withinS = short === 1 && listener === 0 ? 60 : 15;
+    const isAware = () =>
+      event.delays.has(listener) ||
+      missed[listener].some(({ origin, at }) => at > event.at && origin?.id === nodes[emitter].id);
+    while (!isAware() && network.now() < event.at + 1_000 * withinS) {
+      await run(0.01, quotaMs, short);
+      if (crashes && event.delays.size > 0) instances[emitter].crash();
+    }
+    expect(isAware()).toBe(true);
+  });
+});

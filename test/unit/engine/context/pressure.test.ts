@@ -1,0 +1,116 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { Pressure } from '../../../../lib/engine/context/pressure.js';
+
+let pressure;
+
+beforeEach(() => {
+  pressure = new Pressure();
+});
+
+const wake = (count, lateMs) => Array.from({ length: count }, () => pressure.woke(lateMs, 0));
+
+describe('a node is starved', () => {
+  it('while its timers keep firing late', () => {
+    wake(10, 100);
+    expect(pressure.isStarved).toBe(true);
+    wake(20, 1);
+    expect(pressure.isStarved).toBe(false);
+  });
+
+  it('neither by one long stall, nor by a short one before every fourth timer', () => {
+    wake(1, 60_000);
+    expect(pressure.isStarved).toBe(false);
+    for (let i = 1; i <= 80; i++) wake(1, i % 4 === 0 ? 60 : 1);
+    expect(pressure.isStarved).toBe(false);
+  });
+});
+
+function answer(sentAt, now) {
+  pressure.heardAt = now;
+  pressure.recordAnswer(sentAt, 0, now);
+}
+
+const stateAt = (now, id = 'a') => ({
+  retryMs: Math.round(pressure.retryMs(id, now)),
+  excusedMs: pressure.excusedMs(id, now),
+  isCalm: pressure.isCalm(id, now),
+});
+const HEALTHY = { retryMs: 0, excusedMs: 0, isCalm: true };
+
+it('slow answers change nothing on a node that has enough CPU', () => {
+  answer(0, 5_000);
+  pressure.recordTimeout(1_000);
+  expect([stateAt(5_000), pressure.delaySeconds]).toEqual([HEALTHY, 0]);
+});
+
+describe('a starved node', () => {
+  beforeEach(() => void wake(200, 50));
+
+  it.each([
+    [10, { retryMs: 200, excusedMs: 0, isCalm: true }, 0],
+    [700, { retryMs: 1_400, excusedMs: 0, isCalm: true }, 0],
+    [800, { retryMs: 1_600, excusedMs: 1_600, isCalm: false }, 2],
+    [90_000, { retryMs: 10_000, excusedMs: 120_000, isCalm: false }, 120],
+  ])('whose answers take %i ms has %j, and announces %i s', (ms, state, seconds) => {
+    answer(0, ms);
+    expect([stateAt(ms), pressure.delaySeconds]).toEqual([state, seconds]);
+  });
+
+  it('is swamped by two long stalls in a row, and not by one', () => {
+    wake(1, 5_000);
+    expect(pressure.delaySeconds).toBe(0);
+    wake(1, 1_000);
+    expect(pressure.delaySeconds).toBe(2);
+  });
+
+  it('ignores a member that others have overtaken', () => {
+    answer(9_990, 10_000);
+    pressure.recordTimeout(0);
+    answer(0, 10_000);
+    expect(stateAt(10_000)).toEqual({ ...HEALTHY, retryMs: 200 });
+  });
+
+  it('backs off until a frame from after the timeout is answered', () => {
+    pressure.heardAt = 700;
+    pressure.recordTimeout(100);
+    pressure.recordAnswer(50, 650, 700);
+    expect(stateAt(700).retryMs).toBe(1_200);
+    answer(700, 710);
+    expect(stateAt(710).retryMs).toBe(200);
+  });
+
+  it('stops excusing silence when it hears nobody', () => {
+    answer(0, 4_000);
+    pressure.recordTimeout(4_000);
+    pressure.woke(50, 8_000);
+    expect([8_000, 18_000].map(now => stateAt(now).excusedMs)).toEqual([4_000, 0]);
+  });
+
+  it('stops announcing at once when it has CPU again, retries as usual after 5 s, and is calm after a minute', () => {
+    answer(0, 1_000);
+    wake(20, 0);
+    expect([pressure.delaySeconds, stateAt(1_000).retryMs]).toEqual([0, 2_000]);
+    pressure.woke(0, 5_000);
+    expect([stateAt(60_000), stateAt(61_000)]).toEqual([{ ...HEALTHY, isCalm: false }, HEALTHY]);
+  });
+});
+
+describe("a member's announcement", () => {
+  beforeEach(() => pressure.recordAnnouncement('a', 3, 0));
+
+  it('concerns only that member, and expires', () => {
+    expect(stateAt(22_000)).toEqual({ retryMs: 3_000, excusedMs: 3_000, isCalm: false });
+    expect([stateAt(0, 'b'), stateAt(23_000)]).toEqual([HEALTHY, HEALTHY]);
+  });
+
+  it('ends with the next one', () => {
+    pressure.recordAnnouncement('a', 0, 1);
+    expect(stateAt(1)).toEqual(HEALTHY);
+  });
+
+  it('postpones a verdict, which is reviewed each second', () => {
+    expect([0, 5_000, 7_500, 9_000].map(now => pressure.postpone(5_000, now, 'a'))).toEqual([
+      5_000, 6_000, 8_000, 8_000,
+    ]);
+  });
+});
