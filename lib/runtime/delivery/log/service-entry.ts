@@ -70,3 +70,12 @@ export class ServiceEntry {
     return 'event';
   }
 }
+
+/**
+ * A replica that seemed to be starting has got copies of events. If it turns out to have been ready before them, the
+ * earlier events would now run out of order, so it raises `missed` instead.
+ */
+export function skipOvertaken(entries: readonly ServiceEntry[], member: NodeId): void {
+  const lastCopied = entries.findLastIndex(({ members }) => members.get(member) === 'copied');
+  for (const { members } of entries.slice(0, lastCopied + 1)) if (!members.has(member)) members.set(member, 'skipped');
+}
