@@ -66,7 +66,7 @@ export class GwyhEngine {
     const peer = peers.ofSession(session);
     if (peer === undefined) return;
     peers.received(peer, session, now);
-    this.context.pressure.heardAt = now;
+    this.context.pressure.recordInput(now);
     const { isProbed } = peer;
     if (isProbed) liveness.probes.reached(peer.id);
     const hasMoved = !peer.address.receivedFrom(from) && counter === session.highestReceived;
@@ -81,21 +81,18 @@ export class GwyhEngine {
    * not degrade local health.
    * @param mayAnnounce whether this node may announce itself alive after a stall. Limited per process to avoid a burst
    * of updates.
+   * @param unreadMs how long the host has then read the socket, if it has not emptied it.
    */
-  timeout(now: number, lateMs = now - this.deadline(), mayAnnounce: () => boolean = () => true): void {
+  timeout(now: number, lateMs = now - this.deadline(), mayAnnounce: () => boolean = () => true, unreadMs = 0): void {
     if (this.hasLeft) return;
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
     this.context.overload.woke(lateMs, now);
     this.context.pressure.woke(lateMs, now);
+    if (unreadMs > 0) this.context.pressure.recordUnread(unreadMs, now);
     this.now = now;
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);
     this.coordinator.heartbeats.announceDelay(now);
-  }
-
-  /** Reports that a late timer has waited this much longer for the socket to be read, and in vain. */
-  fellBehind(now: number, ms: number): void {
-    this.context.pressure.woke(ms, now);
   }
 
   /** Reports how long the host worked while input or events waited. Long delays shrink the receive window. */

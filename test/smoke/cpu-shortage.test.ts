@@ -31,6 +31,17 @@ it.each([
   expect(cluster.instances[0].warnings).toContainEqual(expect.stringContaining('short of CPU'));
 });
 
+it('the peers of a replica that has recovered find a relay at once', async () => {
+  const { cluster, run, emit } = await startQuotaFleet();
+  await run(20, 0.4, 1);
+  await run(0);
+  await cluster.pass(25_000);
+  for (const each of cluster.instances.slice(1, 4)) cluster.cut(each, cluster.instances[0]);
+  const events = [1, 2, 3].map(emit);
+  await cluster.pass(3_000);
+  expect(events.map(({ delays }) => delays.has(0))).toEqual([true, true, true]);
+});
+
 describe.each([
   { quotaMs: 1.2, short: 8 },
   { quotaMs: 0.7, short: 1 },

@@ -7,6 +7,15 @@ import { OVERLOAD_MS } from './overload.js';
 const LATENESS_GAIN = 1 / 16;
 const MAX_LATENESS_MS = 250;
 
+const STALL_DECAY = 7 / 8;
+
+/**
+ * A node with unread input keeps reading. After a gap of this many ms, and of so many late timers, it was idle, frozen or
+ * cut off instead.
+ */
+const INPUT_GAP_MS = 2_000;
+const INPUT_GAP_TIMERS = 32;
+
 /** Near its limit, a node is starved now and then. Its shortage ends after this long without that, ms. */
 const SHORTAGE_MS = 5_000;
 
@@ -21,12 +30,18 @@ const MAX_EXCUSED_MS = 120_000;
 const EXCUSE_HALF_LIFE_MS = 4_000;
 const EXCUSE_REVIEW_MS = 1_000;
 
-/** A member's announcement outlasts its own delay by the longest time between two heartbeats, ms. */
+/** A member repeats its announcement within this time, ms, unless this node is swamped too. */
 const ANNOUNCEMENT_MS = 20_000;
 const MAX_ANNOUNCEMENTS = 1_024;
 
 /** A few notices can keep a link or a CPU full, so pressure is remembered for this long, ms. */
 const CALM_MS = 60_000;
+
+interface Announcement {
+  readonly ms: number;
+  /** When it expires, or was retracted. */
+  until: number;
+}
 
 /**
  * Knows whether a full link or CPU explains a silence. Whatever the node sends because of that silence would prolong it.
@@ -36,7 +51,7 @@ const CALM_MS = 60_000;
  * | --------- | ---------------------------------------------------- | ------------------------------------------------- |
  * | Congested | A stream has lost a frame beside a queue             | Is not calm                                       |
  * | Starved   | Timers are late                                      | Repeats nothing sooner than answers take          |
- * | Swamped   | It is starved, and the quickest answers take seconds | Is not calm, and postpones its verdicts on others |
+ * | Swamped   | It is starved, and its input waits for seconds       | Is not calm, and postpones its verdicts on others |
  *
  * A swamped node announces that, and its peers then treat it as it treats them.
  */
@@ -46,13 +61,16 @@ export class Pressure {
   /** When a timer last found the node starved. */
   starvedAt = -Infinity;
   /** When a packet of any peer was last read. */
-  heardAt = -Infinity;
+  private heardAt = -Infinity;
+  /** When the last gap in the input has ended. */
+  private listeningSince = -Infinity;
   private meanLatenessMs = 0;
-  private lastLateMs = 0;
+  /** How late timers have lately been at most, ms. */
+  private stallMs = 0;
   /** Set during a shortage of CPU. */
   private answers: AnswerTime | undefined;
   /** What swamped members have announced. */
-  private readonly announced = new Map<NodeId, { readonly ms: number; readonly until: number }>();
+  private readonly announced = new Map<NodeId, Announcement>();
   private anySwampedUntil = -Infinity;
   /** The excuse fades from this value and time. */
   private readonly peak = { ms: 0, at: -Infinity };
@@ -66,10 +84,14 @@ export class Pressure {
     return this.answers !== undefined;
   }
 
-  /** What this node announces: how many seconds its answers may take. 0 unless it is swamped. */
+  /** What this node announces: how many seconds its answers may take. 0 unless it is swamped, or has just been. */
   get delaySeconds(): number {
-    const ms = this.isStarved ? this.answers!.timeoutMs : 0;
-    return ms < SWAMPED_MS ? 0 : Math.ceil(Math.min(MAX_EXCUSED_MS, ms) / 1_000);
+    const { answers } = this;
+    if (answers === undefined) return 0;
+    const ms = this.isStarved && answers.hasUnreadInput ? answers.timeoutMs : 0;
+    if (ms >= SWAMPED_MS) return Math.ceil(Math.min(MAX_EXCUSED_MS, ms) / 1_000);
+    // It may have caught up only because its peers hold back.
+    return this.heardAt - this.peak.at < CALM_MS ? 1 : 0;
   }
 
   /** Whether the member has announced that it is swamped. */
@@ -84,9 +106,10 @@ export class Pressure {
     return Math.min(MAX_RETRY_MS, Math.max(ownMs, this.announcedMs(id, now)));
   }
 
-  /** Whether the node has been neither congested nor swamped lately, and the member is not swamped. */
+  /** Whether no path has been congested lately, and neither this node nor the member has been swamped. */
   isCalm(id: NodeId, now: number): boolean {
-    return now - Math.max(this.congestedAt, this.peak.at) >= CALM_MS && !this.isSwamped(id, now);
+    const announcedUntil = this.announced.get(id)?.until ?? -Infinity;
+    return now - Math.max(this.congestedAt, this.peak.at, announcedUntil) >= CALM_MS;
   }
 
   /** How much of the member's silence unread input may explain. 0 unless one of the two is swamped. */
@@ -104,9 +127,12 @@ export class Pressure {
 
   recordAnnouncement(id: NodeId, delaySeconds: number, now: number): void {
     const { announced } = this;
-    if (delaySeconds === 0) return void announced.delete(id);
+    if (delaySeconds === 0) {
+      if (this.isSwamped(id, now)) announced.get(id)!.until = now;
+      return;
+    }
     const ms = Math.min(MAX_EXCUSED_MS, 1_000 * delaySeconds);
-    const until = now + ms + ANNOUNCEMENT_MS;
+    const until = now + ANNOUNCEMENT_MS + (this.delaySeconds > 0 ? ms : 0);
     put(announced, id, { ms, until }, MAX_ANNOUNCEMENTS);
     this.anySwampedUntil = Math.max(this.anySwampedUntil, until);
   }
@@ -126,24 +152,43 @@ export class Pressure {
     this.meanLatenessMs += LATENESS_GAIN * (countedMs - this.meanLatenessMs);
     if (this.isStarved) {
       this.starvedAt = now;
-      this.answers ??= new AnswerTime();
-      this.answers.lateMs = Math.min(lateMs, this.lastLateMs);
+      this.answers ??= new AnswerTime(this.listeningSince);
+      if (now - lateMs - this.heardAt >= this.maxGapMs) this.answers = new AnswerTime(now - lateMs);
     } else if (now - this.starvedAt >= SHORTAGE_MS) {
       this.answers = undefined;
     }
-    this.lastLateMs = lateMs;
+    this.stallMs = Math.max(lateMs, STALL_DECAY * this.stallMs);
     this.raisePeak();
+  }
+
+  /** Call for each packet of a peer, before its frames. */
+  recordInput(now: number): void {
+    const gapMs = now - this.heardAt;
+    this.heardAt = now;
+    if (gapMs < this.maxGapMs || gapMs < 1_000 * this.delaySeconds) return;
+    this.listeningSince = now;
+    this.answers &&= new AnswerTime(now);
+  }
+
+  /** Records that the host has read its socket for this long without emptying it. */
+  recordUnread(ms: number, now: number): void {
+    this.woke(ms, now);
+    this.answers?.recordUnread(ms);
   }
 
   /** @param pathMs the round trip without waits. */
   recordAnswer(sentAt: number, pathMs: number, now: number): void {
-    this.answers?.recordAnswer(sentAt, now - sentAt - pathMs);
+    this.answers?.recordAnswer(sentAt, Math.max(0, now - sentAt - pathMs), this.stallMs);
     this.raisePeak();
   }
 
-  recordTimeout(sentAt: number): void {
-    this.answers?.recordTimeout(sentAt, this.heardAt);
+  recordTimeout(id: NodeId, sentAt: number): void {
+    this.answers?.recordTimeout(id, sentAt, this.heardAt);
     this.raisePeak();
+  }
+
+  private get maxGapMs(): number {
+    return Math.max(INPUT_GAP_MS, INPUT_GAP_TIMERS * this.meanLatenessMs);
   }
 
   private announcedMs(id: NodeId, now: number): number {
@@ -160,7 +205,7 @@ export class Pressure {
 
   private raisePeak(): void {
     const { answers, peak, heardAt } = this;
-    if (answers === undefined) return;
+    if (!answers?.hasUnreadInput) return;
     const { timeoutMs } = answers;
     // A node that hears nobody has no unread input, so its excuse fades.
     if (timeoutMs < Math.max(SWAMPED_MS, this.ownExcuseMs(heardAt))) return;

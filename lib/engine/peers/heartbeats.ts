@@ -6,6 +6,7 @@ import type { Session } from '../crypto/session.js';
 import { BRIDGE_SHIFT, DELAY_MASK, DELAY_SHIFT, Frame, ORIGIN_CLASSES, Role } from '../wire/frame.js';
 import { readHeartbeat, readHeartbeatReply, writeHeartbeat } from '../wire/link-frames.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
+import { DelayAnnouncements } from './delay-announcements.js';
 import { HeartbeatSchedule } from './heartbeat-schedule.js';
 import { type Admission, admit } from './link-limits.js';
 import { Priority } from './outbox.js';
@@ -48,9 +49,6 @@ export const UNUSED_PEER_MS = 10_000;
 /** Unanswered heartbeats before indirect probing. With fewer, ordinary loss triggers indirect probes. */
 export const DIRECT_PROBES = 3;
 
-/** A swamped node tells its peers at this interval, ms. */
-const ANNOUNCE_MS = 15_000;
-
 /** What heartbeats carry of the member table. */
 interface GossipedMembership {
   readonly digest: number;
@@ -88,8 +86,7 @@ export interface HeartbeatListener {
  */
 export class Heartbeats {
   private readonly regular: HeartbeatSchedule;
-  /** The delay that all peers were last told of. */
-  private announced = { seconds: 0, at: -Infinity };
+  private readonly announcements = new DelayAnnouncements();
 
   constructor(
     private readonly context: EngineContext,
@@ -108,19 +105,17 @@ export class Heartbeats {
   }
 
   /**
-   * Tells the peers at once that this node is swamped, or twice as much as before. Its replies would come after they have
-   * suspected it. A reply to no heartbeat carries the roles, and draws no answer.
+   * Tells the peers that this node is swamped, or no longer is. Its replies would come after they have suspected it.
+   * A reply to no heartbeat carries the roles, and draws no answer.
    */
   announceDelay(now: number): void {
     const { pressure } = this.context;
     const seconds = pressure.delaySeconds;
-    if (seconds === 0) return;
-    if (seconds < 2 * this.announced.seconds && now - this.announced.at < ANNOUNCE_MS) return;
-    this.announced = { seconds, at: now };
-    this.context.events.push({ type: 'starved' });
+    if (!this.announcements.takeTurn(seconds, now)) return;
+    if (seconds > 0) this.context.events.push({ type: 'starved' });
     for (const peer of this.peers.all()) {
       // A peer that is swamped too waits long enough by itself.
-      if (!pressure.isSwamped(peer.id, now))
+      if (seconds === 0 || !pressure.isSwamped(peer.id, now))
         this.peers.send(peer, Priority.control, this.encode(Frame.heartbeatReply, 0, peer));
     }
   }
@@ -144,7 +139,7 @@ export class Heartbeats {
       this.listener.heartbeatOverdue(peer, now);
     }
     if (now >= this.heartbeatDue(peer)) {
-      if (!peer.heartbeat.isAnswered) this.context.pressure.recordTimeout(peer.heartbeat.sentAt);
+      if (!peer.heartbeat.isAnswered) this.context.pressure.recordTimeout(peer.id, peer.heartbeat.sentAt);
       this.send(peer, now);
       if (peer.isLink && peer.heartbeat.pings > DIRECT_PROBES)
         this.listener.linkSilent(peer, peer.heartbeat.firstPingAt, now);

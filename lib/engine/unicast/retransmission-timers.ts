@@ -72,7 +72,7 @@ export class RetransmissionTimers {
   expire(now: number): Expiry | 'none' {
     if (now < this.nextAt) return 'none';
     this.expiries++;
-    this.pressure.recordTimeout(this.armedAt);
+    this.pressure.recordTimeout(this.id, this.armedAt);
     this.lossProbeAt = Infinity;
     if (now < this.timeoutAt) return 'loss_probe';
     this.timeoutAt = Infinity;

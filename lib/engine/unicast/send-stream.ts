@@ -40,6 +40,7 @@ export class SendStream {
   sent: number;
   end: number;
   lastNumber = 0;
+  ackedNumber = 0;
   /** From transmission to ack. */
   readonly roundTrip = new RoundTripEstimator();
   private promptUntil = 0;
@@ -50,7 +51,6 @@ export class SendStream {
   private readonly counts = { in_flight: 0, lost: 0, received: 0 };
   private readonly window = new RecoveryWindow();
   private isProbing = false;
-  private ackedNumber = 0;
   /** The last ack says nothing about data from this offset on, because it had no room for more ranges. */
   private reportedUntil = Infinity;
 

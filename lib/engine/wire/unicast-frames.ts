@@ -6,7 +6,7 @@ import type { MessagePackWriter } from './message-pack-writer.js';
 
 export const MAX_ACK_RANGES = 32;
 
-/** Upper bound of a data frame without its bytes, plus a piggybacked ack without ranges. */
+/** Upper bound of a data frame without its bytes, plus a piggybacked ack without ranges, for numbers below 2^32. */
 export const UNICAST_OVERHEAD = 33 + 21;
 
 /** What a `relayed` frame adds to the frame in it. */

@@ -2,7 +2,7 @@ import { type Endpoint, type EngineEvent, Fifo, type GwyhEngine } from '../../..
 import type { DatagramNetwork, DatagramSocket } from '../../network/datagram-network.js';
 import { withSlack } from '../../network/timer-slack.js';
 import { DatagramSender } from './datagram-sender.js';
-import { InputWait, MIN_STALL_MS } from './input-wait.js';
+import { InputWait, MIN_STALL_MS, READS_PER_TURN } from './input-wait.js';
 import { ReadBarrier } from './read-barrier.js';
 import { type MessageKind, SendBarrier } from './send-barrier.js';
 import { mayAnnounceAfterStall } from './stall.js';
@@ -434,13 +434,13 @@ export class EnginePump {
     }
     this.catchUpTurns = 0;
     const readingMs = now - this.catchUpPeriod.startedAt;
-    if (isUnread && readingMs >= LATE_MS) this.engine.fellBehind(now, readingMs);
+    const isBehind = readingMs >= LATE_MS && (this.arrivals >= READS_PER_TURN || this.backlog.length > 0);
     this.engine.waited(now, this.catchUpPeriod.workMs(now));
-    this.timeout();
+    this.timeout(isBehind ? readingMs : 0);
   };
 
-  private timeout(): void {
-    this.engine.timeout(this.network.now(), this.lateMs, this.mayAnnounce);
+  private timeout(unreadMs = 0): void {
+    this.engine.timeout(this.network.now(), this.lateMs, this.mayAnnounce, unreadMs);
     this.drain();
   }
 }

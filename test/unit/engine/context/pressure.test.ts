@@ -2,9 +2,12 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Pressure } from '../../../../lib/engine/context/pressure.js';
 
 let pressure;
+let readAt;
 
 beforeEach(() => {
   pressure = new Pressure();
+  readAt = 0;
+  pressure.recordInput(0);
 });
 
 const wake = (count, lateMs) => Array.from({ length: count }, () => pressure.woke(lateMs, 0));
@@ -25,8 +28,13 @@ describe('a node is starved', () => {
   });
 });
 
+function readUntil(now) {
+  for (; readAt < now; readAt += 100) pressure.recordInput(readAt);
+  pressure.recordInput(now);
+}
+
 function answer(sentAt, now) {
-  pressure.heardAt = now;
+  readUntil(now);
   pressure.recordAnswer(sentAt, 0, now);
 }
 
@@ -39,7 +47,7 @@ const HEALTHY = { retryMs: 0, excusedMs: 0, isCalm: true };
 
 it('slow answers change nothing on a node that has enough CPU', () => {
   answer(0, 5_000);
-  pressure.recordTimeout(1_000);
+  pressure.recordTimeout('a', 1_000);
   expect([stateAt(5_000), pressure.delaySeconds]).toEqual([HEALTHY, 0]);
 });
 
@@ -56,41 +64,74 @@ describe('a starved node', () => {
     expect([stateAt(ms), pressure.delaySeconds]).toEqual([state, seconds]);
   });
 
-  it('is swamped by two long stalls in a row, and not by one', () => {
-    wake(1, 5_000);
-    expect(pressure.delaySeconds).toBe(0);
-    wake(1, 1_000);
+  it('is not swamped by a freeze, which leaves a gap in its input', () => {
+    pressure.recordInput(10_000);
+    pressure.recordAnswer(1, 0, 10_000);
+    expect(stateAt(10_000)).toEqual({ ...HEALTHY, retryMs: 200 });
+  });
+
+  it('is not swamped by long turns, unless they leave input unread', () => {
+    wake(5, 900);
+    answer(0, 900);
+    expect([stateAt(900), pressure.delaySeconds]).toEqual([{ ...HEALTHY, retryMs: 1_800 }, 0]);
+    pressure.recordUnread(900, 900);
     expect(pressure.delaySeconds).toBe(2);
+  });
+
+  it.each([
+    [['a', 'a', 'b'], 1_000, 0],
+    [['a', 'b', 'c'], 4_000, 4],
+  ])('whose frames to %j time out retries after %i ms, and announces %i s', (ids, retryMs, seconds) => {
+    readUntil(2_001);
+    for (const id of ids) pressure.recordTimeout(id, 1);
+    expect([stateAt(2_001).retryMs, pressure.delaySeconds]).toEqual([retryMs, seconds]);
+  });
+
+  it('has caught up once an answer is quick, and announces a second for another minute', () => {
+    answer(0, 9_000);
+    answer(9_000, 9_000);
+    expect([stateAt(9_000).retryMs, pressure.delaySeconds]).toEqual([1_500, 1]);
+    readUntil(69_000);
+    expect(pressure.delaySeconds).toBe(0);
+  });
+
+  it('spares a member its warnings only while some member is swamped', () => {
+    answer(0, 4_000);
+    expect(pressure.sparedMs('a', 4_000)).toBe(0);
+    pressure.recordAnnouncement('b', 2, 4_000);
+    expect(pressure.sparedMs('a', 4_000)).toBe(8_000);
   });
 
   it('ignores a member that others have overtaken', () => {
     answer(9_990, 10_000);
-    pressure.recordTimeout(0);
+    pressure.recordTimeout('a', 0);
     answer(0, 10_000);
     expect(stateAt(10_000)).toEqual({ ...HEALTHY, retryMs: 200 });
   });
 
   it('backs off until a frame from after the timeout is answered', () => {
-    pressure.heardAt = 700;
-    pressure.recordTimeout(100);
+    readUntil(700);
+    pressure.recordTimeout('a', 100);
     pressure.recordAnswer(50, 650, 700);
-    expect(stateAt(700).retryMs).toBe(1_200);
+    expect(stateAt(700).retryMs).toBe(1_000);
     answer(700, 710);
     expect(stateAt(710).retryMs).toBe(200);
   });
 
   it('stops excusing silence when it hears nobody', () => {
     answer(0, 4_000);
-    pressure.recordTimeout(4_000);
+    pressure.recordTimeout('a', 4_000);
     pressure.woke(50, 8_000);
     expect([8_000, 18_000].map(now => stateAt(now).excusedMs)).toEqual([4_000, 0]);
+    expect(stateAt(8_000).retryMs).toBe(200);
   });
 
-  it('stops announcing at once when it has CPU again, retries as usual after 5 s, and is calm after a minute', () => {
+  it('that has CPU again is as usual after 5 s, and is calm after a minute', () => {
     answer(0, 1_000);
     wake(20, 0);
-    expect([pressure.delaySeconds, stateAt(1_000).retryMs]).toEqual([0, 2_000]);
+    expect([pressure.delaySeconds, stateAt(1_000).retryMs]).toEqual([1, 2_000]);
     pressure.woke(0, 5_000);
+    expect(pressure.delaySeconds).toBe(0);
     expect([stateAt(60_000), stateAt(61_000)]).toEqual([{ ...HEALTHY, isCalm: false }, HEALTHY]);
   });
 });
@@ -99,13 +140,17 @@ describe("a member's announcement", () => {
   beforeEach(() => pressure.recordAnnouncement('a', 3, 0));
 
   it('concerns only that member, and expires', () => {
-    expect(stateAt(22_000)).toEqual({ retryMs: 3_000, excusedMs: 3_000, isCalm: false });
-    expect([stateAt(0, 'b'), stateAt(23_000)]).toEqual([HEALTHY, HEALTHY]);
+    expect(stateAt(19_000)).toEqual({ retryMs: 3_000, excusedMs: 3_000, isCalm: false });
+    expect([stateAt(0, 'b'), stateAt(20_000), stateAt(80_000)]).toEqual([
+      HEALTHY,
+      { ...HEALTHY, isCalm: false },
+      HEALTHY,
+    ]);
   });
 
   it('ends with the next one', () => {
     pressure.recordAnnouncement('a', 0, 1);
-    expect(stateAt(1)).toEqual(HEALTHY);
+    expect(stateAt(1)).toEqual({ ...HEALTHY, isCalm: false });
   });
 
   it('postpones a verdict, which is reviewed each second', () => {
