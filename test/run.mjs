@@ -12,6 +12,7 @@ const simulator = main => [
   tsc('test/programs/simulator'),
   node(...LARGE_HEAP, `dist/simulate/test/programs/simulator/${main}`),
 ];
+const bench = main => [tsc('test/programs/bench'), node(`dist/bench/test/programs/bench/${main}`)];
 const netns = main => [npm('build'), tsc('test/programs/netns'), node(`dist/netns/programs/netns/${main}`)];
 
 /** The commands of each program. The last one gets the arguments. `default` runs when no name matches. */
@@ -31,10 +32,12 @@ const SCRIPTS = {
     platforms: [npm('build'), ['test/release/platforms/run.sh']],
     cluster: [npm('build'), tsc('test/programs/cluster'), node('dist/cluster/test/programs/cluster/main.js')],
     load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
+    fleet: bench('fleet/check-crash.js'),
+    shortage: bench('fleet/check-shortage.js'),
     healing: netns('healing/main.js'),
   },
   bench: {
-    default: [tsc('test/programs/bench'), node('dist/bench/test/programs/bench/main.js')],
+    default: bench('main.js'),
     bottleneck: netns('bench/main.js'),
   },
   report: {

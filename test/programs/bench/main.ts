@@ -7,6 +7,7 @@ import { bare } from './bare/bare.js';
 import { EVENT_ROWS, FAULT_SECONDS } from './faults/events/rows.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
+import { fleet, FLEET_DEFAULTS } from './fleet/fleet.js';
 import { guard } from './guard/guard.js';
 import { invalidation } from './invalidation/invalidation.js';
 import { requests } from './requests/requests.js';
@@ -22,6 +23,7 @@ import { zones } from './zones/zones.js';
 const BENCHES = {
   shop,
   invalidation,
+  fleet,
   services,
   transports,
   patterns,
@@ -53,6 +55,7 @@ Options:
   --only <name,...>     transports, bare: the transports to measure (default: all)
                         shop: ${SHOP_CONTENDERS.join(',')} (default: all)
                         invalidation: gwyh,redis,bentocache (default: all)
+                        fleet: gwyh,redis,nats (default: all)
                         zones: the strategies (default: all)
                         faults: requests, or some of ${ROWS.map(({ name }) => name).join(',')};
                           events, or some of ${EVENT_ROWS.map(({ name }) => name).join(',')} (default: all)
@@ -60,13 +63,15 @@ Options:
   --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
   --transports <name>   services: gwyh or nats (default: both)
   --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
-                        shop, invalidation: as for services, with one warm-up for all runs
+                        shop, invalidation, fleet: as for services, with one warm-up for all runs
   --warm-up <seconds>   services, invalidation: the load before the measurement (default: ${DEFAULTS.warmUpSeconds})
                         shop: the same, at full speed (default: ${SHOP_DEFAULTS.warmUpSeconds})
+                        fleet: the same, at the low rate (default: ${FLEET_DEFAULTS.warmUpSeconds})
   --seconds <seconds>   services, invalidation: the measurement (default: ${DEFAULTS.seconds})
                         faults: the length of a listener's fault (default: ${FAULT_SECONDS})
   --verbose             services, faults: print the applications' warnings
   --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
+                        fleet: the numbers of replicas (default: ${FLEET_DEFAULTS.sizes.join(',')})
   --clients <n>         websockets: clients per server (default: 1)
   --garbage             guard: check allocation only, for machines whose speed varies
   --update              guard: rewrite the baseline for this Node.js version and processor

@@ -1,0 +1,58 @@
+/** `test:system -- shortage`: Nest processes share one core with busy loops for a minute, and must then recover. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { end, pause, runWithChildren, startProgram } from '../processes.js';
+import { withSharedHost } from '../shared-host.js';
+import { passWindow, Replicas, SEED_PORT, startNodes } from './replicas.js';
+
+const OPTIONS = {
+  replicas: { type: 'string', default: '32' },
+  bystanders: { type: 'string', default: '34' },
+  loops: { type: 'string', default: '40' },
+} as const;
+
+const EVENTS_PER_SECOND = 10;
+/** It ends with this process at the latest. */
+const BUSY_LOOP = 'while kill -0 $PPID; do :; done';
+
+await runWithChildren(() =>
+  withSharedHost(async host => {
+    const { values } = parseArgs({ options: OPTIONS });
+    const [, core] = /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))!;
+    const replicas = await Replicas.start('gwyh', Number(values.replicas), host);
+    const count = Number(values.bystanders);
+    const others = {
+      firstPort: SEED_PORT + replicas.count,
+      count,
+      clusterSize: replicas.count + count,
+      listens: false,
+    };
+    const [bystanders] = await startNodes(host, others);
+    for (const pid of replicas.pids) execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core!, `${pid}`]);
+    await pause(10_000);
+
+    await replicas.emit(EVENTS_PER_SECOND);
+    const loops = Array.from({ length: Number(values.loops) }, () =>
+      startProgram('taskset', ['--cpu-list', core!, 'sh', '-c', BUSY_LOOP]),
+    );
+    const windows = new Map([['In the shortage', await passWindow(60)]]);
+    await Promise.all(loops.map(end));
+    for (const seconds of [0, 20, 40]) windows.set(`From ${seconds} s after it`, await passWindow(20));
+    const last = await passWindow(15);
+    windows.set('From a minute after it', last);
+    await pause(5_000);
+
+    for (const [title, window] of windows) {
+      const { sent, lost, missed, p50Ms, p99Ms } = await replicas.outcomeOf(window);
+      process.stdout.write(
+        `${title}: ${sent} events, ${lost} deliveries missing, ${missed} "missed" since, median ${p50Ms.toFixed(0)} ms, p99 ${p99Ms.toFixed(0)} ms\n`,
+      );
+    }
+    const { sent, lost, p50Ms } = await replicas.outcomeOf(last);
+    await Promise.all([replicas.end(), bystanders.end()]);
+    assert.ok(sent > 0 && lost === 0 && p50Ms < 1_000, 'The replicas have not recovered a minute after the shortage.');
+    return 0;
+  }),
+);

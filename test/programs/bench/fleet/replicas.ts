@@ -1,0 +1,98 @@
+import { nowUs } from '../clock.js';
+import type { Host } from '../hosts.js';
+import { pause, Worker } from '../processes.js';
+import { percentile } from '../statistics.js';
+import { type Broker, startBroker } from '../transports/broker.js';
+import type { Contender } from './result.js';
+import type { Tally, Window } from './traffic.js';
+
+export const SEED_PORT = 7_000;
+
+export interface Setup {
+  readonly transport: Contender;
+  readonly index: number;
+  readonly count: number;
+  readonly host: string;
+  /** The broker's, or the first replica's. */
+  readonly port: number;
+}
+
+export interface NodesSetup {
+  readonly host: string;
+  readonly seedPort: number;
+  readonly firstPort: number;
+  readonly count: number;
+  readonly clusterSize: number;
+  readonly listens: boolean;
+}
+
+export interface Outcome extends Omit<Tally, 'delaysMs'> {
+  readonly lost: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+}
+
+/** Processes in which every replica emits and listens. */
+export class Replicas {
+  constructor(
+    private readonly workers: readonly Worker[],
+    readonly count = workers.length,
+    private readonly broker?: Broker,
+  ) {}
+
+  /** Starts one Nest process for each. */
+  static async start(transport: Contender, count: number, { address, prefix }: Host): Promise<Replicas> {
+    const broker = transport === 'gwyh' ? undefined : await startBroker(transport, address, prefix);
+    const starting = Array.from({ length: count }, async (_, index) => {
+      const setup: Setup = { transport, index, count, host: address, port: broker?.port ?? SEED_PORT };
+      const [worker] = await Worker.start(new URL('replica.js', import.meta.url), [JSON.stringify(setup)], { prefix });
+      return worker;
+    });
+    return new Replicas(await Promise.all(starting), count, broker);
+  }
+
+  /** Includes the broker's. */
+  get pids(): number[] {
+    return [...this.workers, this.broker].flatMap(each => each?.pid ?? []);
+  }
+
+  /** The rate is that of all together. */
+  async emit(eventsPerSecond: number): Promise<void> {
+    await Promise.all(
+      this.workers.map(worker => worker.ask({ eventsPerSecond: eventsPerSecond / this.workers.length })),
+    );
+  }
+
+  async outcomeOf(window: Window): Promise<Outcome> {
+    const tallies = await Promise.all(this.workers.map(worker => worker.ask<Tally>(window)));
+    const total = (name: 'sent' | 'missed'): number => tallies.reduce((sum, tally) => sum + tally[name], 0);
+    const delaysMs = tallies.flatMap(tally => tally.delaysMs);
+    return {
+      sent: total('sent'),
+      lost: total('sent') * (this.count - 1) - delaysMs.length,
+      p50Ms: percentile(delaysMs, 0.5),
+      p99Ms: percentile(delaysMs, 0.99),
+      missed: total('missed'),
+      downs: tallies.flatMap(({ downs }) => downs),
+    };
+  }
+
+  async end(): Promise<void> {
+    await Promise.all([...this.workers, this.broker].map(each => each?.end()));
+  }
+}
+
+/** Starts one process with many nodes. Also resolves with their ids. */
+export function startNodes(
+  { address, prefix }: Host,
+  own: Omit<NodesSetup, 'host' | 'seedPort'>,
+): Promise<[Worker, string[]]> {
+  const setup: NodesSetup = { ...own, host: address, seedPort: SEED_PORT };
+  return Worker.start(new URL('nodes.js', import.meta.url), [JSON.stringify(setup)], { prefix });
+}
+
+export async function passWindow(seconds: number): Promise<Window> {
+  const fromUs = nowUs();
+  await pause(1_000 * seconds);
+  return { fromUs, toUs: nowUs() };
+}
