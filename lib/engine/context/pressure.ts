@@ -40,7 +40,7 @@ const CALM_MS = 60_000;
 interface Announcement {
   readonly ms: number;
   /** When it expires, or was retracted. */
-  until: number;
+  readonly until: number;
 }
 
 /**
@@ -72,6 +72,8 @@ export class Pressure {
   /** What swamped members have announced. */
   private readonly announced = new Map<NodeId, Announcement>();
   private anySwampedUntil = -Infinity;
+  /** When the node was first swamped, after it had been calm. */
+  private swampedSince = 0;
   /** The excuse fades from this value and time. */
   private readonly peak = { ms: 0, at: -Infinity };
 
@@ -90,8 +92,9 @@ export class Pressure {
     if (answers === undefined) return 0;
     const ms = this.isStarved && answers.hasUnreadInput ? answers.timeoutMs : 0;
     if (ms >= SWAMPED_MS) return Math.ceil(Math.min(MAX_EXCUSED_MS, ms) / 1_000);
-    // It may have caught up only because its peers hold back.
-    return this.heardAt - this.peak.at < CALM_MS ? 1 : 0;
+    // It may have caught up only because its peers hold back, so they go on for as long as it has been swamped.
+    const holdMs = Math.min(CALM_MS, this.peak.at - this.swampedSince);
+    return this.heardAt - this.peak.at < holdMs ? 1 : 0;
   }
 
   /** Whether the member has announced that it is swamped. */
@@ -127,10 +130,7 @@ export class Pressure {
 
   recordAnnouncement(id: NodeId, delaySeconds: number, now: number): void {
     const { announced } = this;
-    if (delaySeconds === 0) {
-      if (this.isSwamped(id, now)) announced.get(id)!.until = now;
-      return;
-    }
+    if (delaySeconds === 0) return this.recordRetraction(id, now);
     const ms = Math.min(MAX_EXCUSED_MS, 1_000 * delaySeconds);
     const until = now + ANNOUNCEMENT_MS + (this.delaySeconds > 0 ? ms : 0);
     put(announced, id, { ms, until }, MAX_ANNOUNCEMENTS);
@@ -165,6 +165,8 @@ export class Pressure {
   recordInput(now: number): void {
     const gapMs = now - this.heardAt;
     this.heardAt = now;
+    // After a stall, input is read before a timer can report that stall.
+    if (gapMs < this.maxGapMs) this.stallMs = Math.max(this.stallMs, gapMs);
     if (gapMs < this.maxGapMs || gapMs < 1_000 * this.delaySeconds) return;
     this.listeningSince = now;
     this.answers &&= new AnswerTime(now);
@@ -191,6 +193,12 @@ export class Pressure {
     return Math.max(INPUT_GAP_MS, INPUT_GAP_TIMERS * this.meanLatenessMs);
   }
 
+  private recordRetraction(id: NodeId, now: number): void {
+    if (!this.isSwamped(id, now)) return;
+    this.announced.set(id, { ms: 0, until: now });
+    this.anySwampedUntil = Math.max(...Array.from(this.announced.values(), ({ until }) => until));
+  }
+
   private announcedMs(id: NodeId, now: number): number {
     const announcement = this.announced.size > 0 ? this.announced.get(id) : undefined;
     return announcement !== undefined && now < announcement.until ? announcement.ms : 0;
@@ -209,6 +217,7 @@ export class Pressure {
     const { timeoutMs } = answers;
     // A node that hears nobody has no unread input, so its excuse fades.
     if (timeoutMs < Math.max(SWAMPED_MS, this.ownExcuseMs(heardAt))) return;
+    if (heardAt - peak.at >= CALM_MS) this.swampedSince = heardAt;
     peak.ms = Math.min(MAX_EXCUSED_MS, timeoutMs);
     peak.at = heardAt;
   }

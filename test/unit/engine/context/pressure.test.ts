@@ -87,12 +87,23 @@ describe('a starved node', () => {
     expect([stateAt(2_001).retryMs, pressure.delaySeconds]).toEqual([retryMs, seconds]);
   });
 
-  it('has caught up once an answer is quick, and announces a second for another minute', () => {
-    answer(0, 9_000);
-    answer(9_000, 9_000);
-    expect([stateAt(9_000).retryMs, pressure.delaySeconds]).toEqual([1_500, 1]);
-    readUntil(69_000);
+  it.each([
+    [3_000, 3_000],
+    [90_000, 60_000],
+  ])('that was swamped for %i ms announces a second for %i ms after a quick answer', (swampedMs, holdMs) => {
+    const endAt = swampedMs + 1_000;
+    for (let now = 1_000; now <= endAt; now += 1_000) answer(now - 1_000, now);
+    answer(endAt, endAt);
+    readUntil(endAt + holdMs - 1);
+    expect(pressure.delaySeconds).toBe(1);
+    readUntil(endAt + holdMs);
     expect(pressure.delaySeconds).toBe(0);
+  });
+
+  it('is not swamped by a short stall that no timer has reported yet', () => {
+    pressure.recordInput(1_700);
+    pressure.recordAnswer(1, 0, 1_700);
+    expect(stateAt(1_700)).toMatchObject({ excusedMs: 0, isCalm: true });
   });
 
   it('spares a member its warnings only while some member is swamped', () => {
@@ -100,6 +111,8 @@ describe('a starved node', () => {
     expect(pressure.sparedMs('a', 4_000)).toBe(0);
     pressure.recordAnnouncement('b', 2, 4_000);
     expect(pressure.sparedMs('a', 4_000)).toBe(8_000);
+    pressure.recordAnnouncement('b', 0, 4_000);
+    expect(pressure.sparedMs('a', 4_000)).toBe(0);
   });
 
   it('ignores a member that others have overtaken', () => {
@@ -129,9 +142,9 @@ describe('a starved node', () => {
   it('that has CPU again is as usual after 5 s, and is calm after a minute', () => {
     answer(0, 1_000);
     wake(20, 0);
-    expect([pressure.delaySeconds, stateAt(1_000).retryMs]).toEqual([1, 2_000]);
+    expect(stateAt(1_000).retryMs).toBe(2_000);
     pressure.woke(0, 5_000);
-    expect(pressure.delaySeconds).toBe(0);
+    expect(stateAt(5_000).retryMs).toBe(0);
     expect([stateAt(60_000), stateAt(61_000)]).toEqual([{ ...HEALTHY, isCalm: false }, HEALTHY]);
   });
 });
@@ -148,9 +161,9 @@ describe("a member's announcement", () => {
     ]);
   });
 
-  it('ends with the next one', () => {
+  it('ends with the next one, also for frames that left before it', () => {
     pressure.recordAnnouncement('a', 0, 1);
-    expect(stateAt(1)).toEqual({ ...HEALTHY, isCalm: false });
+    expect(stateAt(0)).toEqual({ ...HEALTHY, isCalm: false });
   });
 
   it('postpones a verdict, which is reviewed each second', () => {
