@@ -41,7 +41,7 @@ export interface GwyhNodeOptions {
   advertise?: string;
   /**
    * A failed member is suspected everywhere within about this time, and declared down within twice this time. 300 to
-   * 600,000 ms. Default: 3,000.
+   * 600,000 ms. Default: 3,000. Requests and jobs wait this long for a silent member, and for 20 s at least.
    */
   detectionTimeMs?: number;
   /**

@@ -93,6 +93,7 @@ export class RunningNode {
       () => engine.peerCount > 0,
       () => socket.address.port,
       () => this.connectivity.isSingleReplica(),
+      () => parts.joinState.hasJoined,
     );
     this.seeds = new SeedResolver(
       network,

@@ -34,6 +34,7 @@ export class ConnectionWarnings {
     /** The port that the node has now. */
     private readonly port: () => number,
     private readonly isSingleReplica: () => boolean,
+    private readonly hasJoined: () => boolean,
   ) {
     this.throttle = new LogThrottle(settings.network, WARN_MS);
     if (settings.peers.length > 0) this.listenForSilence(SILENCE_MS);
@@ -129,6 +130,8 @@ export class ConnectionWarnings {
     const fix =
       ` Another cluster or program on this machine has port ${bind.port}. Choose a port for each cluster: all its nodes ` +
       'name it in "peers", one has it in "bind", and the others bind port 0.';
-    logger.warn(`${this.explainIsolation()} Still trying.${isDisplaced ? fix : ''}`);
+    // After a join, the port may be that of a member that has fallen silent.
+    const isPortForeign = isDisplaced && !this.hasJoined();
+    logger.warn(`${this.explainIsolation()} Still trying.${isPortForeign ? fix : ''}`);
   }
 }

@@ -18,6 +18,7 @@ function start(options: GwyhNodeOptions = {}): ConnectionWarnings {
     () => hasPeers,
     () => port,
     () => false,
+    () => false,
   );
 }
 
