@@ -1,4 +1,4 @@
-import { context, propagation, SpanKind, type Tracer } from '@opentelemetry/api';
+import { context, SpanKind, type Tracer } from '@opentelemetry/api';
 import { defer, type Observable } from 'rxjs';
 import { tap } from 'rxjs/operators';
 import { type GwyhClientProxy, GwyhRecord, type GwyhSendAllOptions, type GwyhSendOptions } from '../index.js';
@@ -54,7 +54,7 @@ export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {
 
 function withContext(data: unknown, span: MessagingSpan): unknown {
   const headers: Record<string, string> = {};
-  propagation.inject(span.context, headers);
+  span.inject(headers);
   if (Object.keys(headers).length === 0) return data;
   return data instanceof GwyhRecord
     ? new GwyhRecord(data.data, { ...data.headers, ...headers }, data.zones, data.orderingKey)

@@ -2,6 +2,7 @@ import {
   type Attributes,
   type Context,
   context,
+  propagation,
   type Span,
   SpanKind,
   SpanStatusCode,
@@ -48,6 +49,15 @@ export class MessagingSpan {
     this.span.setStatus({
       code: SpanStatusCode.ERROR,
       ...(typeof message === 'string' && { message: hideSecrets(message) }),
+    });
+  }
+
+  /** Adds the headers with which a handler continues this span's trace. */
+  inject(headers: Record<string, string>): void {
+    context.with(this.context, () => {
+      // Sentry injects only the active context, which it derives from the given one. Without a context manager, none is active.
+      const active = context.active();
+      propagation.inject(trace.getSpan(active) === undefined ? this.context : active, headers);
     });
   }
 
