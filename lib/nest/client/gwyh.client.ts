@@ -71,6 +71,12 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
     }
     const { requests, payloads, expectedGroups = {} } = readOptions(CLIENT_OPTIONS, options, process.env);
     const logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
+    if (new.target.prototype.dispatchEvent !== GwyhClientProxy.prototype.dispatchEvent) {
+      logger.warn(
+        'A subclass of GwyhClientProxy overrides dispatchEvent(), which emit() does not call on this transport. ' +
+          'Override emit() instead, or call interceptEmit(), which also covers the clients for one service.',
+      );
+    }
     const expected = listExpectations(expectedGroups, pattern => this.normalizePattern(pattern as MsPattern));
     // oxlint-disable-next-line no-underscore-dangle -- the name is Nest's
     this.connection = new ClientConnection(getNode, this._status$, () => this.connect(), expected);

@@ -267,6 +267,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   private async open(): Promise<void> {
     if (!this.servesRequests && this.requestHandlers.patterns.length > 0) this.warnOfMessagePatterns();
+    if ((Object.getPrototypeOf(this) as GwyhServer).handleEvent !== GwyhServer.prototype.handleEvent)
+      this[WARNINGS].checkOverride(this.hasHooks);
     for (const message of this[WARNINGS].messages(this[DEFAULT_RETRIES])) this.logger.warn(message);
     try {
       this.events.start();

@@ -24,6 +24,7 @@ export class HandlerWarnings {
   /** Patterns such as `undefined.created` or `{"cmd":undefined}`. */
   private readonly incompletePatterns = new Set<string>();
   private hasGroupHandler = false;
+  private skipsOverride = false;
 
   /** Throws if the normalized pattern is missing altogether. */
   checkDefined(pattern: string | null | undefined, nameHandler: () => string | undefined): void {
@@ -56,6 +57,11 @@ export class HandlerWarnings {
     }
   }
 
+  /** Call if a subclass overrides `handleEvent()`. Only plain events pass through it, and only with processing hooks. */
+  checkOverride(hasHooks: boolean): void {
+    this.skipsOverride = !hasHooks || this.hasGroupHandler;
+  }
+
   /** @param defaults the server's retries. */
   *messages(defaults: Retries): Iterable<string> {
     if (this.literalPatterns.size > 0) {
@@ -81,6 +87,12 @@ export class HandlerWarnings {
       yield `A part of these patterns is undefined: ${listPatterns([...this.incompletePatterns])}. ${UNDEFINED_FIX}`;
     }
     yield* this.typoWarnings;
+    if (this.skipsOverride) {
+      yield (
+        'A subclass of GwyhServer overrides handleEvent(), but events reach their handlers without it. ' +
+        'Override addHandler() instead and wrap each handler there, or use an interceptor.'
+      );
+    }
     const hasRetries = defaults.attempts > 1 || defaults.backoff !== undefined;
     // An application without event handlers may share its options with the workers.
     if (hasRetries && !this.hasGroupHandler && this.plainPatterns.size > 0) {
