@@ -9,6 +9,9 @@ import { LogThrottle } from '../../base/log-throttle.js';
 const RESOLVE_MS = 5_000;
 const RESOLVE_JOINED_MS = 60_000;
 
+/** Within the first interval, a failed lookup is retried after this many ms. A join after it would be a late one. */
+const FIRST_RETRY_MS = 1_000;
+
 /**
  * Names resolved within this time are reported together, ms, so that a starting node does not mistake the first seed
  * for the whole cluster. Also bounds how long an unanswered lookup delays the others.
@@ -41,6 +44,7 @@ export class SeedResolver {
   private cancelLate: () => void = () => undefined;
   private cancelNext: () => void = () => undefined;
   private resolveAllAt = 0;
+  private readonly firstIntervalEndsAt: number;
   private isStopped = false;
 
   constructor(
@@ -54,6 +58,7 @@ export class SeedResolver {
     private readonly onListed?: (seed: Seed, endpoints: readonly Endpoint[]) => void,
   ) {
     this.throttle = new LogThrottle(network, WARN_MS);
+    this.firstIntervalEndsAt = network.now() + RESOLVE_MS;
     this.seeds = [...seeds, ...siblingSeeds(local)];
   }
 
@@ -113,6 +118,13 @@ export class SeedResolver {
     });
   }
 
+  private retrySoon(): void {
+    const now = this.network.now();
+    if (this.isStopped || now >= this.firstIntervalEndsAt || this.isJoined()) return;
+    this.cancelNext();
+    this.scheduleNext(now, FIRST_RETRY_MS);
+  }
+
   private lacksAddress(seed: Seed): boolean {
     if (!isProvider(seed)) return (this.resolved.get(formatHostPort(seed))?.length ?? 0) === 0;
     const listed = this.listed.get(seed) ?? [];
@@ -134,6 +146,7 @@ export class SeedResolver {
     await (isProvider(seed) ? this.list(seed, lookup) : this.resolve(seed, lookup.signal));
     cancelWarning();
     this.unanswered.delete(name);
+    if (this.failed.has(name)) this.retrySoon();
     if (!isProvider(seed) && this.seeds.includes(seed)) this.reportList(seed, [seed]);
     if (!this.isStopped && (this.isLate || this.unanswered.size === 0)) this.handOver();
   }
