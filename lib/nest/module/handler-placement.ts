@@ -44,7 +44,8 @@ export class HandlerPlacement {
     if (shared.length === 0) return;
     this.warn(
       `Another application of this process already runs ${listNames(shared)}. Each application is an instance of its own, so ` +
-        'an event can run in both. If one only reads the configuration, close it first, or create it from a module without GwyhModule.',
+        'an event can run in both. An application context also serves requests, without the guards and pipes that main.ts ' +
+        'adds to the other application. If one only reads the configuration, close it first, or create it from a module without GwyhModule.',
     );
   }
 

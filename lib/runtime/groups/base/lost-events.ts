@@ -13,7 +13,7 @@ const REASONS: Record<GwyhUndeliveredReason, string> = {
   failed: "a handler failed. See the member's log.",
   memberLost: 'the chosen member died, left or became unreachable before it confirmed them.',
   noMember:
-    'the group has no member left that takes them, or none has started in time. Start one, or raise "waitMs" in ' +
+    'the group has no member left that takes them, or none has started in time. Start one, or raise "waitMs" (30 s by default) in ' +
     '"expectedGroups". If the group was removed and is not an expected one, this warning ends by itself.',
   timeout: 'the handlers have not finished in time. Check the members, or raise "timeoutMs".',
   full: 'too many are unfinished. Await emit(), check the group\'s handlers, or raise "maxSendQueueBytes".',

@@ -281,7 +281,12 @@ export class ServiceEmitter implements ServiceEventHost {
     const now = this.parts.scheduler.now();
     const explanation = this.groups.profilesAtJoin.holdsServiceEvents(now)
       ? 'this node has not joined a cluster yet. Await ready(), and check "peers" and "keys".'
-      : this.recipients.explain(event.address, now);
+      : this.recipients.explain(event.address, now, reason === 'timeout' ? explainWait(event) : '');
     event.settle({ reason: reason === 'closed' ? reason : 'noMember', explanation });
   }
+}
+
+function explainWait({ address, confirm }: ServiceEvent): string {
+  const alternative = confirm ? '' : ', or leave that unset and set "waitMs" in "expectedGroups"';
+  return ` An event waits ${address.timeoutMs / 1_000} s for it. To wait longer, raise the client's "timeoutMs"${alternative}.`;
 }

@@ -84,13 +84,14 @@ export class ServiceRecipients {
   }
 
   /** Why `find()` has no result. */
-  explain({ service, pattern }: ServiceAddress, now: number): string {
+  explain({ service, pattern }: ServiceAddress, now: number, ifAbsent: string): string {
     // Many events expire together, and the search for a similar name walks all members.
     if (this.absence?.service !== service || now >= this.absence.until)
       this.absence = { service, until: now + 100, text: this.parts.directory.explainAbsence(service) };
     if (hasRequestHandler(this.replicasOf(service), pattern))
       return 'the service has a @MessagePattern() for it. Use @EventPattern(), or send().';
-    return this.absence.text ?? 'no member of the service handles the pattern. Check the pattern, and any zones.';
+    if (this.absence.text !== undefined) return this.absence.text + ifAbsent;
+    return 'no member of the service handles the pattern. Check the pattern, and any zones.';
   }
 
   /** Call before the first event. */

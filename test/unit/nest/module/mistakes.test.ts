@@ -101,6 +101,7 @@ describe.each([
       await start();
       const { warnings } = await start({}, Paid, create);
       expect(warnings).toEqual([expect.stringContaining('of this process already runs Handler.handle()')]);
+      expect(warnings[0]).toContain('also serves requests, without the guards');
     });
 
     it.each([
