@@ -9,13 +9,13 @@ export interface Side {
   runs(seeds: number): Promise<Figures[]>;
 }
 
-/** The known cost of a deliberate change in one scenario. */
+/** The known cost of a deliberate change. */
 export interface AcceptedCost {
   readonly reason: string;
   /** The releases that lack the change. */
   readonly releases: readonly string[];
-  /** The highest average of each column. A loss cannot be accepted. */
-  readonly limits: Figures;
+  /** How many times the release's average each column may reach, with 1 added to both. A loss cannot be accepted. */
+  readonly ratios: Figures;
 }
 
 /** How the candidate differs from one release. */
@@ -38,11 +38,15 @@ export interface Finding {
 }
 
 /** Tests the candidate against each release by itself, because the best of several runs is partly luck. */
-export async function examine(releases: readonly Side[], candidate: Side, cost?: AcceptedCost): Promise<Finding> {
+export async function examine(
+  releases: readonly Side[],
+  candidate: Side,
+  costs: readonly AcceptedCost[] = [],
+): Promise<Finding> {
   const differences: Difference[] = [];
   for (const release of releases) {
-    const limits = cost?.releases.includes(release.label) ? cost.limits : {};
-    differences.push(await differenceOf(release, candidate, limits));
+    const applicable = costs.filter(cost => cost.releases.includes(release.label));
+    differences.push(await differenceOf(release, candidate, applicable));
   }
   const violations = violationsOf(await candidate.runs(seedsOf(differences)));
   return { outcome: violations.length > 0 ? 'worse' : outcomeOf(differences), differences, violations };
@@ -56,7 +60,7 @@ function violationsOf(runs: readonly Figures[]): Column[] {
   return COLUMN_NAMES.filter(column => COLUMNS[column].isForbidden && runs.some(run => run[column]));
 }
 
-async function differenceOf(release: Side, candidate: Side, limits: Figures): Promise<Difference> {
+async function differenceOf(release: Side, candidate: Side, costs: readonly AcceptedCost[]): Promise<Difference> {
   const worse: Column[] = [];
   let suspected = COLUMN_NAMES;
   for (let seeds = 1; ; seeds++) {
@@ -64,7 +68,7 @@ async function differenceOf(release: Side, candidate: Side, limits: Figures): Pr
     const judged = (verdict: Verdict): Column[] =>
       COLUMN_NAMES.filter(column => !worse.includes(column) && verdictOf(before, after, column) === verdict);
     worse.push(...judged('confirmed'));
-    const accepted = worse.filter(column => isWithinLimit(after, column, limits));
+    const accepted = worse.filter(column => isAccepted(before, after, column, costs));
     const confirmed = worse.filter(column => !accepted.includes(column));
     const stillSuspected = judged('suspected');
     suspected = suspected.filter(column => stillSuspected.includes(column));
@@ -76,9 +80,16 @@ async function differenceOf(release: Side, candidate: Side, limits: Figures): Pr
   }
 }
 
-function isWithinLimit(runs: readonly Figures[], column: Column, limits: Figures): boolean {
-  const limit = limits[column];
-  return limit !== undefined && !isLoss(column) && averageOf(runs, column)! <= limit;
+function isAccepted(
+  before: readonly Figures[],
+  after: readonly Figures[],
+  column: Column,
+  costs: readonly AcceptedCost[],
+): boolean {
+  const ratios = costs.flatMap(cost => cost.ratios[column] ?? []);
+  if (ratios.length === 0 || isLoss(column)) return false;
+  const limit = ratios.reduce((product, ratio) => product * ratio, averageOf(before, column)! + 1);
+  return averageOf(after, column)! + 1 <= limit;
 }
 
 /** Waits for all sides even if one fails, because a runner takes one scenario at a time. */

@@ -73,12 +73,12 @@ async function compareScenario(
         Array.from({ length }, (_, i) => firstSeed + i),
       ),
   }));
-  const cost = ACCEPTED_COSTS[scenario.name];
-  const finding = await examine(sides.slice(0, -1), sides.at(-1)!, cost);
+  const costs = ACCEPTED_COSTS.filter(cost => cost.appliesTo(plan));
+  const finding = await examine(sides.slice(0, -1), sides.at(-1)!, costs);
   if (finding.outcome === 'fine' && options.scenarios.length > 1) return 'fine';
 
   print(`Scenario ${scenario.name}: ${finding.outcome}\n${planText(scenario)}\n${await findingTable(finding, sides)}`);
-  if (cost !== undefined) print(`Accepted beside ${cost.releases.join(' and ')}: ${cost.reason}`);
+  for (const cost of costs) print(`Accepted beside ${cost.releases.join(' and ')}: ${cost.reason}`);
   for (const runner of options.printsWarnings ? runners : []) {
     for (const warning of (await runner.run(plan, firstSeed)).warnings) print(`${runner.label}: ${warning}`);
   }

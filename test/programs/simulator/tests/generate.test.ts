@@ -113,9 +113,9 @@ describe('examine()', () => {
     ['another column that needs more seeds', 'old', seed => ({ warnings: 6, p99Ms: seed % 2 ? 100 : 400 }), 'worse'],
   ])('with an accepted cost, judges %s', async (_, label, changesOf, outcome) => {
     const figures = { warnings: 0, lost: 0, p99Ms: 100 };
-    const cost = { reason: 'A new warning.', releases: ['old'], limits: { warnings: 7, lost: 7 } };
+    const cost = { reason: 'A new warning.', releases: ['old'], ratios: { warnings: 8, lost: 8 } };
     const candidate = side('new', seed => ({ ...figures, ...changesOf(seed) }));
-    expect(await examine([side(label, () => figures)], candidate, cost)).toMatchObject({ outcome });
+    expect(await examine([side(label, () => figures)], candidate, [cost])).toMatchObject({ outcome });
   });
 
   it.each(['duplicates', 'swaps'])('neither trades nor accepts %s', async column => {
@@ -123,7 +123,7 @@ describe('examine()', () => {
     expect(await outcomeOf({ lost: 5, [column]: 0 }, faulty, faulty)).toBe('worse');
 
     const sides = [side('old', () => ({ [column]: 0 })), side('new', () => faulty)];
-    const finding = await examine([sides[0]], sides[1], { releases: ['old'], limits: { [column]: 7 } });
+    const finding = await examine([sides[0]], sides[1], [{ releases: ['old'], ratios: { [column]: 7 } }]);
     expect(finding.outcome).toBe('worse');
     expect(await findingTable(finding, sides)).toContain('FORBIDDEN');
   });

@@ -210,6 +210,7 @@ export class PlanTrial {
     if (database?.unknownOptions.includes('distribute')) return {};
     const findings = cluster.warnings.filter(text => text.includes(`"${FORGOTTEN_KEY}"`)).length;
     const notices = this.notices.count(cluster.warnings);
+    const shortages = this.plan.shortage ? cluster.warnings.filter(text => text.includes('short of CPU')).length : 0;
     const figures = {
       ...this.messages.figures(),
       ...database?.figures,
@@ -218,7 +219,7 @@ export class PlanTrial {
       ...(plan.shortage && { recoveryMs: this.recoveryMs(plan.shortage) }),
       missed: missed - notices,
       closeMs: this.fleet.longestCloseMs,
-      warnings: cluster.warnings.length - findings - notices,
+      warnings: cluster.warnings.length - findings - notices - shortages,
     };
     if (database?.unknownOptions.length) for (const column of OPTION_COSTS) delete figures[column];
     return figures;
