@@ -33,3 +33,25 @@ jobs:
       - run: npm ci
       - run: npm test
       - run: npm start -- --once
+
+  check:
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - npm run lint
+          - npm run test:long -- test/simulation test/slow
+          - npm run simulate -- compare
+          - npm run simulate -- compare --kept
+    runs-on: ubuntu-latest
+    timeout-minutes: 25
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The comparisons build earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: ${{ matrix.command }}

@@ -41,7 +41,7 @@ it.each(seedsUpTo(1))('unfollowed transactions leave no wrong row for long, seed
 });
 
 // More seeds would not fit the release check's time.
-describe.each(seedsUpTo(1).filter(seed => seed <= 100))('with distribute, seed %i', seed => {
+describe.each(seedsUpTo(1))('with distribute, seed %i', seed => {
   it('no entry is stale on waking, or 15 s after the network heals', async () => {
     const replicas = new DistributingReplicas(seed);
     const { stale, checked, needlessFlushes } = await runRandomWorkload(seed, CACHES.GwyhCache, replicas);

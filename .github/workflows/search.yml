@@ -1,0 +1,32 @@
+name: Search
+
+on:
+  schedule:
+    - cron: '41 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  search:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The comparisons build earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run test:search -- 120
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
+        with:
+          name: findings
+          include-hidden-files: true
+          path: |
+            .ci/found
+            dist/search
