@@ -6,7 +6,7 @@ on:
 
 permissions:
   contents: read
-  # For the provenance statement.
+  # npm trusts this workflow's identity, so no token is stored.
   id-token: write
 
 jobs:
@@ -23,10 +23,5 @@ jobs:
       - run: npm ci
       - run: npm test
       - run: npm run test:system -- package --lint
-      - name: Publish
-        run: |
-          registry=$(npm config get registry)
-          npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
-          npm publish --provenance --access public
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+      # Trusted publishing needs npm 11.5.1 or newer, which Node.js 24 brings. It adds the provenance by itself.
+      - run: npm publish --access public

@@ -18,7 +18,7 @@ const project = join(temporary, 'shop');
 const source = join(project, 'src');
 // The pattern admits no flag.
 const [, cli] = /^npx (\S+) new shop$/m.exec(TUTORIAL);
-const [, nestPackages] = /^npm install \S+\.tgz (.+)$/m.exec(TUTORIAL);
+const [, nestPackages] = /^npm install (?:\S+\.tgz|nestjs-gwyh) (.+)$/m.exec(TUTORIAL);
 
 const [tarball, postgres] = await Promise.all([pack(temporary), startPostgres(), npx(temporary, cli, 'new', 'shop')]);
 await install(project, [tarball, ...nestPackages.split(' ')]);

@@ -165,7 +165,8 @@ async function pack() {
   const output = await run('npm', ['pack', '--json', '--foreground-scripts=false', '--pack-destination', temporary], {
     cwd: ROOT,
   });
-  const [{ filename, files, size }] = JSON.parse(output);
+  // npm 12 prints an object by package name, and earlier versions an array.
+  const [{ filename, files, size }] = Object.values(JSON.parse(output));
   const stray = files.map(({ path }) => path).filter(path => !PACKED.test(path));
   if (stray.length > 0) throw new Error(`The tarball holds files that nobody needs: ${stray.join(', ')}.`);
   if (files.length > MAX_FILES) throw new Error(`The tarball has ${files.length} files. The limit is ${MAX_FILES}.`);

@@ -17,7 +17,9 @@ function listPackedDocuments() {
     for (const path of ['README.md', 'LICENSE', 'docs']) cpSync(join(ROOT, path), join(cwd, path), { recursive: true });
     const { name, version, files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
     writeFileSync(join(cwd, 'package.json'), JSON.stringify({ name, version, files }));
-    const [tarball] = JSON.parse(execSync('npm pack --dry-run --json', { cwd, encoding: 'utf8', stdio: 'pipe' }));
+    const [tarball] = Object.values(
+      JSON.parse(execSync('npm pack --dry-run --json', { cwd, encoding: 'utf8', stdio: 'pipe' })),
+    );
     return new Set(tarball.files.map(({ path }) => normalize(path)));
   } finally {
     rmSync(cwd, { recursive: true });
