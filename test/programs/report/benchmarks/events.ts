@@ -13,7 +13,7 @@ export interface EventSample extends Partial<TransportFigures> {
   readonly coldPerSecond?: number;
 }
 
-export function eventSamples(results: readonly { listeners: number; transports: object }[]): EventSample[] {
+function eventSamples(results: readonly { listeners: number; transports: object }[]): EventSample[] {
   return results.flatMap(({ listeners, transports }) =>
     Object.entries(transports).map(([transport, figures]) => ({ ...figures, transport, listeners })),
   );

@@ -20,7 +20,8 @@ import type { Section } from './section.js';
 export const invalidation: Section<InvalidationResult> = {
   name: 'invalidation',
   title: 'Cache invalidation',
-  countRuns: results => results.reduce((sum, { runs }) => sum + runs, 0),
+  // Each part may have been saved by itself.
+  countRuns: results => Math.max(results.flatMap(({ hitsUs }) => hitsUs).length, ...results.map(({ runs }) => runs)),
   body(results) {
     const { contenders, bentocacheVersion, seconds, warmUpSeconds } = results[0]!;
     const redisVersion = (contenders.redis ?? contenders.bentocache)?.redisVersion;

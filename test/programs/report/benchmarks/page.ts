@@ -3,6 +3,7 @@ import { paragraphs } from '../text.js';
 import { bottleneck } from './bottleneck.js';
 import { events } from './events.js';
 import { eventFaults, requestFaults } from './faults.js';
+import { fleet } from './fleet.js';
 import { invalidation } from './invalidation.js';
 import { keys } from './keys.js';
 import { requests } from './requests.js';
@@ -14,6 +15,7 @@ import { zones } from './zones.js';
 
 const SECTIONS: readonly Section<unknown>[] = [
   shop,
+  fleet,
   invalidation,
   services,
   events,

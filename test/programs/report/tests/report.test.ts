@@ -75,24 +75,20 @@ describe('the performance pages', () => {
     expect(renderBare().page).not.toContain('## Without Nest');
   });
 
-  it('compare latency at equal rates in the README', () => {
-    const transports = {
-      gwyh: { receivedPerSecond: 7, halfLoadLatencyMs: { p99: 9 }, natsLoadLatencyMs: { p99: 2 } },
-      nats: { receivedPerSecond: 5, halfLoadLatencyMs: { p99: 4 } },
-    };
-    const run = {
-      environment: {},
-      path: 'veth',
-      versions: {},
-      byListeners: [
-        { listeners: 3, transports },
-        { listeners: 8, transports: { ...transports, gwyh: { ...transports.gwyh, receivedPerSecond: 6 } } },
-      ],
-    };
-    const { readme } = renderRuns({ transports: [JSON.stringify(run)] });
-    expect(readme).toContain("three listeners | 7 | Nest's NATS transport: 5 |");
-    expect(readme).toContain("eight listeners | 6 | Nest's NATS transport: 5 |");
-    expect(readme).toContain("NATS's rate | 2 ms | Nest's NATS transport: 4 ms |");
+  it("give the README a fleet's cost at the low rate, with ratios from within each run", () => {
+    const runs = [
+      [4, 1],
+      [6, 3],
+      [20, 4],
+    ].map(([own, redis]) => ({
+      gwyh: { cpuMs: own, coreShare: 2, p50Ms: 5 },
+      redis: { cpuMs: redis, p50Ms: 3 },
+    }));
+    const rows = [12, 50].map(eventsPerSecond => ({ replicas: 24, eventsPerSecond, runs }));
+    const { page, readme } = renderRuns({ fleet: [JSON.stringify({ environment: {}, rows })] });
+    expect(readme.match(/^\| 24 .*/gm)).toEqual(['| 24 | 2.0 | 4.0 | 5.0 | 3.0 |']);
+    expect(page).toContain('| 24 | 50 | gwyh | 4 (2 to 5) |');
+    expect(page).toContain('3 runs of `npm run bench -- fleet`');
   });
 
   it('join and count the runs of a benchmark that was saved in parts', () => {

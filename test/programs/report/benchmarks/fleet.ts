@@ -1,0 +1,16 @@
+import { FLEET_COLUMNS, fleetCells, type FleetResult, TURN_SECONDS } from '../../bench/fleet/result.js';
+import { markdownTable } from '../text.js';
+import type { Section } from './section.js';
+
+export const fleet: Section<FleetResult> = {
+  name: 'fleet',
+  title: 'Every replica emits',
+  countRuns: results => results[0]!.rows[0]!.runs.length,
+  body: results => [
+    `Each replica is a Nest process with the README's example, and emits at random times. The rate is that of all replicas together.
+gwyh sends directly among up to 17 replicas, and gossips among more.`,
+    `After a warm-up of ${results[0]!.warmUpSeconds} s, the transports take turns of ${TURN_SECONDS} s. CPU is that of all processes, including the broker,
+heartbeats and the compiler's threads. Latency runs from \`emit()\` to each handler. It grows with the replicas, because they share the cores.`,
+    markdownTable(FLEET_COLUMNS, fleetCells(results.flatMap(({ rows }) => rows))),
+  ],
+};
