@@ -25,6 +25,7 @@ const cacheModule = GwyhCacheModule.forRoot({
   copy: structuredClone,
   distribute: true,
   verify: 0.01,
+  partitionTtlMs: '10s',
 });
 
 @Injectable()

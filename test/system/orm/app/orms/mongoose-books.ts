@@ -30,6 +30,7 @@ const cacheModule = GwyhCacheModule.forRoot({
   distribute: true,
   classes: [Types.ObjectId, Types.Decimal128],
   verify: 0.01,
+  partitionTtlMs: '10s',
 });
 
 @Injectable()

@@ -1,0 +1,31 @@
+import 'reflect-metadata';
+import { ExecutionContextHost } from '@nestjs/core/helpers/execution-context-host.js';
+import { defer, lastValueFrom } from 'rxjs';
+import { expect, it } from 'vitest';
+import { startPair } from '../../support/nodes/cache-cluster.js';
+import { importExamples } from './import-examples.js';
+
+const { ClearAfterWrites } = await importExamples('docs/guides/orms.md', text => text.split('## With every ORM')[0]);
+
+it.each([
+  { method: 'GET', outcome: 'reply', served: 'old' },
+  { method: 'PUT', outcome: 'reply', served: 'new' },
+  { method: 'POST', outcome: 'error', served: 'new' },
+])(
+  "the ORM page's first step clears all caches after a request that may write: %j",
+  async ({ method, outcome, served }) => {
+    const pair = await startPair();
+    const readOnBoth = value => Promise.all([pair.a, pair.b].map(cache => cache.wrap('price', () => value)));
+    async function route() {
+      await readOnBoth('old');
+      if (outcome === 'error') throw new Error('error');
+      return 'reply';
+    }
+    const response = new ClearAfterWrites(pair.a).intercept(new ExecutionContextHost([{ method }]), {
+      handle: () => defer(route),
+    });
+    expect(await lastValueFrom(response).catch(error => error.message)).toBe(outcome);
+    await pair.settle();
+    expect(await readOnBoth('new')).toEqual([served, served]);
+  },
+);
