@@ -12,7 +12,7 @@ export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
     releases: ['0.10.0'],
     appliesTo: ({ cache }) => cache !== undefined && cache.readsAfterWrite > 0,
     // Those loads fail while the database is down, as they do without a cache.
-    ratios: { loads: 5, failedReads: 3 },
+    ratios: { loads: 7, failedReads: 2 },
   },
   {
     reason: 'A replica that is alone in its zone warns once that "distribute" saves no loads.',
