@@ -64,6 +64,12 @@ describe('a starved node', () => {
     expect([stateAt(ms), pressure.delaySeconds]).toEqual([state, seconds]);
   });
 
+  it('forgets a long wait at the first quick answer', () => {
+    answer(0, 20_000);
+    answer(20_000, 20_000);
+    expect(stateAt(20_000).retryMs).toBe(1_500);
+  });
+
   it('is not swamped by a freeze, which leaves a gap in its input', () => {
     pressure.recordInput(10_000);
     pressure.recordAnswer(1, 0, 10_000);

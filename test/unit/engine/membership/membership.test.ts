@@ -532,6 +532,13 @@ describe('a stalled node', () => {
     expect([refutations(), newsTo(peer)]).toEqual([0, []]);
   });
 
+  it('does not refute while it is starved', () => {
+    const { pressure } = lab.context;
+    while (!pressure.isStarved) pressure.woke(50, clock);
+    membership.woke(clock, LONG_MS, () => true);
+    expect([refutations(), newsTo(peer)]).toEqual([0, []]);
+  });
+
   it('does not refute after a short stall', () => {
     membership.woke(clock, LONG_MS - 1, () => true);
     expect([refutations(), newsTo(peer), health.score(clock)]).toEqual([0, [], 1]);

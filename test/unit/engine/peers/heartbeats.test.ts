@@ -22,7 +22,7 @@ import {
 } from '../../../../lib/engine/peers/heartbeats.js';
 import { RING_PLACES, subscriberLimit } from '../../../../lib/engine/peers/link-limits.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { Frame, Role } from '../../../../lib/engine/wire/frame.js';
+import { DELAY_SHIFT, Frame, Role } from '../../../../lib/engine/wire/frame.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { EngineLab, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 
@@ -139,6 +139,27 @@ describe('a heartbeat', () => {
     heartbeats.ping(peer, 0);
     answer(peer, 0, 10);
     expect(told).toEqual(['digest 1', 'digest 1']);
+  });
+
+  it("announces and retracts a swamped peer's delay", () => {
+    const peer = lab.meet(1);
+    const { pressure } = lab.context;
+    receive(peer, 7 << DELAY_SHIFT, 0);
+    expect(pressure.excusedMs(peer.id, 0)).toBe(7_000);
+    answer(peer, 0, 1);
+    expect(pressure.excusedMs(peer.id, 1)).toBe(0);
+  });
+
+  it('that three peers leave unanswered shows a starved node that it is swamped', () => {
+    const { pressure } = lab.context;
+    pressure.recordInput(0);
+    while (!pressure.isStarved) pressure.woke(50, 0);
+    for (const id of [1, 2, 3]) asFeed(lab.meet(id), 1);
+    for (let now = 100; now <= 3_000; now += 100) {
+      pressure.recordInput(now);
+      lab.advanceTo(now);
+    }
+    expect(pressure.delaySeconds).toBeGreaterThan(1);
   });
 
   it('does not go to a peer that is no link, once it has answered', () => {
