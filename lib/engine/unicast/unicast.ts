@@ -173,13 +173,13 @@ export class Unicast implements ConnectionHost {
 
   /** Another member has tried to reach this one. */
   probedIndirectly(id: NodeId, isReached: boolean, now: number): void {
-    const path = this.connections.get(id)?.path;
+    const connection = this.connections.get(id);
     const member = this.members.get(id);
-    if (path === undefined || member === undefined) return;
+    if (connection === undefined || member === undefined) return;
     // A full link delays acks, but its receiver reports show that the path works.
     const isReporting = now - (this.peers.get(id)?.flow.path.reportedAt ?? -Infinity) < RESPONSIVE_MS;
-    const isAnswering = isReporting || this.isAnswering(id, path.progressAt);
-    path.probedIndirectly(isReached && member.state === 'up' && !isAnswering, now);
+    const isAnswering = isReporting || this.isAnswering(id, connection.path.progressAt);
+    connection.probedIndirectly(isReached && member.state === 'up' && !isAnswering, now);
   }
 
   onData(peer: Peer, reader: MessagePackReader, length: number, now: number, from = peer.id): void {

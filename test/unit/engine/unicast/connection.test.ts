@@ -49,6 +49,23 @@ describe('a connection', () => {
     expect(wait(5_000)).toEqual({ direct: [], relayed: [] });
   });
 
+  it.each([
+    { delaySeconds: 1, isStarved: false, state: 'cut' },
+    { delaySeconds: 4, isStarved: false, state: 'silent' },
+    { delaySeconds: 1, isStarved: true, state: 'silent' },
+  ])(
+    'takes late probe results for a cut only if no shortage explains the silence: %j',
+    ({ delaySeconds, isStarved, state }) => {
+      const { lab, connection, member, send } = createConnection();
+      const { pressure } = lab.context;
+      pressure.recordAnnouncement(member.id, delaySeconds, 0);
+      send();
+      while (pressure.isStarved !== isStarved) pressure.woke(100, 1_000);
+      for (const now of [1_500, 3_100]) connection.probedIndirectly(true, now);
+      expect(connection.path.state).toBe(state);
+    },
+  );
+
   it('searches for a relay when the member is silent, and moves the stream to the one that answers', () => {
     const { connection, relay, send, ack, wait } = createConnection();
     send();
