@@ -1,4 +1,4 @@
-import { DefaultDeserializer } from 'node:v8';
+import { DefaultDeserializer, deserialize as deserializeWithRuntime } from 'node:v8';
 
 /** A documented hook, which the types of Node.js leave out. */
 const READ_VIEW = '_readHostObject';
@@ -16,6 +16,8 @@ class CopyingDeserializer extends BaseDeserializer {
 
 /** Unlike `v8.deserialize()`, it gives each buffer and typed array its own memory, and no view of other data. */
 export function deserialize(body: Uint8Array): unknown {
+  // Bun has no deserializer class, and copies by itself.
+  if ('bun' in process.versions) return deserializeWithRuntime(body);
   const deserializer = new CopyingDeserializer(body);
   deserializer.readHeader();
   return deserializer.readValue();

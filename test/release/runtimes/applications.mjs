@@ -1,4 +1,4 @@
-// Two Nest applications on loopback. Prints only "closed" if all is well.
+// Pairs of Nest applications on loopback. Prints only "closed" if all is well.
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
@@ -15,7 +15,7 @@ const BURST = 50;
 const keys = [`hex:${randomBytes(32).toString('hex')}`];
 const storage = new AsyncLocalStorage();
 
-async function startApplication(name, peers) {
+async function startApplication(name, peers, cacheOptions = {}) {
   const events = [];
   const stores = new Set();
   class Handlers {
@@ -36,7 +36,7 @@ async function startApplication(name, peers) {
   class AppModule {}
   const imports = [
     GwyhModule.forRoot({ bind: '127.0.0.1:0', peers, keys, service: name, requests: true }),
-    GwyhCacheModule.forRoot(),
+    GwyhCacheModule.forRoot(cacheOptions),
   ];
   Module({ imports, controllers: [Handlers] })(AppModule);
   const app = await NestFactory.createApplicationContext(AppModule, { logger: ['warn', 'error'] });
@@ -68,4 +68,20 @@ assert.equal(await b.cache.wrap('price', () => 5), 5);
 await b.app.close();
 while (a.node.members().length > 0) await delay(10);
 await a.app.close();
+
+const first = await startApplication('shop', [], { distribute: true });
+const second = await startApplication('shop', [`127.0.0.1:${first.node.address.port}`], { distribute: true });
+await Promise.all([first.node.ready(), second.node.ready()]);
+// The replicas learn of each other's caches a moment after the join.
+await delay(1_000);
+const row = { sizes: new Map([['S', 1]]), image: new Uint8Array([1, 2, 3]) };
+let loads = 0;
+const load = () => {
+  loads++;
+  return row;
+};
+for (const { cache } of [first, second]) assert.deepEqual(await cache.wrap('row', load), row);
+assert.equal(loads, 1, 'With "distribute", one replica must load for both.');
+await second.app.close();
+await first.app.close();
 console.log('closed');
