@@ -43,13 +43,13 @@ export async function startQuotaFleet({ replicas = 8, bystanders = 0, seed = 1, 
   }
 
   /** Returns the events of that time, and the datagrams that each replica has sent in a second. */
-  async function run(seconds, quotaMs = AMPLE_MS, short = replicas) {
+  async function run(seconds, quotaMs = AMPLE_MS, short = replicas, call = emit) {
     quotas.fill(AMPLE_MS, 0, replicas).fill(quotaMs, 0, short);
     const first = events.length;
     const { sent } = network.counts;
     for (const end = network.now() + 1_000 * seconds; network.now() < end; await network.run(0)) {
       const host = random.below(replicas);
-      if (cluster.instances[host].isRunning) emit(host);
+      if (cluster.instances[host].isRunning) call(host);
       network.advance(-100 * Math.log(1 - random.unit()));
     }
     return { events: events.slice(first), datagrams: (network.counts.sent - sent) / replicas / seconds };
