@@ -24,4 +24,5 @@ jobs:
       - run: npm test
       - run: npm run test:system -- package --lint
       # Trusted publishing needs npm 11.5.1 or newer, which Node.js 24 brings. It adds the provenance by itself.
-      - run: npm publish --access public
+      # The first version is published by hand, and gets its tag afterwards.
+      - run: npm view "nestjs-gwyh@${GITHUB_REF_NAME#v}" version | grep --quiet . || npm publish --access public
