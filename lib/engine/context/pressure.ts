@@ -72,7 +72,7 @@ export class Pressure {
   /** What swamped members have announced. */
   private readonly announced = new Map<NodeId, Announcement>();
   private anySwampedUntil = -Infinity;
-  /** When the node was first swamped, after it had been calm. */
+  /** When the node became swamped. A relapse right after its peers have stopped holding back is no new beginning. */
   private swampedSince = 0;
   /** The excuse fades from this value and time. */
   private readonly peak = { ms: 0, at: -Infinity };
@@ -93,8 +93,7 @@ export class Pressure {
     const ms = this.isStarved && answers.hasUnreadInput ? answers.timeoutMs : 0;
     if (ms >= SWAMPED_MS) return Math.ceil(Math.min(MAX_EXCUSED_MS, ms) / 1_000);
     // It may have caught up only because its peers hold back, so they go on for as long as it has been swamped.
-    const holdMs = Math.min(CALM_MS, this.peak.at - this.swampedSince);
-    return this.heardAt - this.peak.at < holdMs ? 1 : 0;
+    return this.heardAt - this.peak.at < this.holdMs ? 1 : 0;
   }
 
   /** Whether the member has announced that it is swamped. */
@@ -102,11 +101,16 @@ export class Pressure {
     return this.announcedMs(id, now) > 0;
   }
 
+  /** The least time before this node repeats anything, to whichever member. 0 unless it is short of CPU. */
+  get ownRetryMs(): number {
+    if (this.answers === undefined) return 0;
+    // A frame and its answer each wait for a turn at both ends.
+    return Math.min(MAX_RETRY_MS, Math.max(this.answers.timeoutMs, 4 * this.meanLatenessMs));
+  }
+
   /** The least time before anything is sent to the member again. 0 unless one of the two is short of CPU. */
   retryMs(id: NodeId, now: number): number {
-    // A frame and its answer each wait for a turn at both ends.
-    const ownMs = this.answers === undefined ? 0 : Math.max(this.answers.timeoutMs, 4 * this.meanLatenessMs);
-    return Math.min(MAX_RETRY_MS, Math.max(ownMs, this.announcedMs(id, now)));
+    return Math.max(this.ownRetryMs, Math.min(MAX_RETRY_MS, this.announcedMs(id, now)));
   }
 
   /** Whether no path has been congested lately, and neither this node nor the member has been swamped. */
@@ -189,6 +193,10 @@ export class Pressure {
     this.raisePeak();
   }
 
+  private get holdMs(): number {
+    return Math.min(CALM_MS, this.peak.at - this.swampedSince);
+  }
+
   private get maxGapMs(): number {
     return Math.max(INPUT_GAP_MS, INPUT_GAP_TIMERS * this.meanLatenessMs);
   }
@@ -217,7 +225,7 @@ export class Pressure {
     const { timeoutMs } = answers;
     // A node that hears nobody has no unread input, so its excuse fades.
     if (timeoutMs < Math.max(SWAMPED_MS, this.ownExcuseMs(heardAt))) return;
-    if (heardAt - peak.at >= CALM_MS) this.swampedSince = heardAt;
+    if (heardAt - peak.at >= this.holdMs + SHORTAGE_MS) this.swampedSince = heardAt;
     peak.ms = Math.min(MAX_EXCUSED_MS, timeoutMs);
     peak.at = heardAt;
   }

@@ -237,7 +237,8 @@ export class Retransmission {
       this.context.counters.repairsRequested++;
     }
     const roundTrips = peer === undefined ? 0 : REPAIR_RETRY_ROUND_TRIPS * roundTripMs(peer);
-    const minRetryMs = peer === undefined ? 0 : this.context.pressure.retryMs(peer.id, now);
+    // The retry normally asks another peer, so it does not wait for the delay that this one has announced.
+    const minRetryMs = peer === undefined ? 0 : this.context.pressure.ownRetryMs;
     request.retryAt = now + Math.max(timeoutMs, roundTrips, minRetryMs) + missing * REPAIR_SEGMENT_MS;
     request.sentTo(peer, wanted.at(-2)! + wanted.at(-1)! - 1, now);
   }

@@ -46,11 +46,13 @@ export class Balancer {
   /**
    * @param rotation differs between nodes, so that they do not all start with the same member.
    * @param known the measurements, which all balancers of one name share.
+   * @param isSwamped whether a member has announced that it answers late.
    */
   constructor(
     private readonly zone: string,
     rotation: number,
     private readonly known = new WeakMap<MemberHealth, Candidate>(),
+    private readonly isSwamped: (id: NodeId, now: number) => boolean,
   ) {
     this.local = { candidates: [], next: rotation };
     this.remote = { candidates: [], next: rotation };
@@ -73,9 +75,9 @@ export class Balancer {
     this.remote.candidates = candidates.filter(({ isLocal }) => !isLocal);
   }
 
-  /** Undefined if no member responds, other than the excluded ones. Suspects come last. */
+  /** Undefined if no member responds, other than the excluded ones. Suspects and swamped members come last. */
   choose(excluded: readonly NodeId[] | undefined, now: number): Candidate | undefined {
-    return this.chooseZone(excluded, false, now) ?? this.chooseZone(excluded, true, now);
+    return this.chooseZone(excluded, this.comesLast, now) ?? this.chooseZone(excluded, NONE, now);
   }
 
   /** The members that do not answer, or do much worse than another one of their zone. */
@@ -112,21 +114,32 @@ export class Balancer {
     if (ms <= TOLERANCE * this.remoteMs) this.capacity = Math.max(this.capacity, 2 * depth);
   }
 
-  private chooseZone(excluded: readonly NodeId[] | undefined, maySuspect: boolean, now: number): Candidate | undefined {
+  private readonly comesLast: CandidateTest = ({ health, member }, now) =>
+    health.isSuspect || this.isSwamped(member.id, now);
+
+  private chooseZone(
+    excluded: readonly NodeId[] | undefined,
+    isSkipped: CandidateTest,
+    now: number,
+  ): Candidate | undefined {
     const { remoteMs } = this;
-    const local = pick(this.local, excluded, maySuspect, now);
+    const local = pick(this.local, excluded, isSkipped, now);
     if (this.remote.candidates.length === 0) return local;
-    if (local === undefined) return pick(this.remote, excluded, maySuspect, now);
+    if (local === undefined) return pick(this.remote, excluded, isSkipped, now);
     const localMs = local.hopedMs(Math.min(this.localMs, remoteMs), now);
     // A burst is over before its latency shows.
     const isFull = local.open >= this.capacity;
     if (localMs <= TOLERANCE * remoteMs && !isFull) return local;
-    const remote = pick(this.remote, excluded, maySuspect, now);
+    const remote = pick(this.remote, excluded, isSkipped, now);
     if (remote === undefined) return local;
     const isQuicker = localMs > TOLERANCE * remote.expectedMs(remoteMs, now);
     return isQuicker || (isFull && remote.open < local.open) ? remote : local;
   }
 }
+
+type CandidateTest = (candidate: Candidate, now: number) => boolean;
+
+const NONE: CandidateTest = () => false;
 
 /** Reused between calls. */
 const sample: number[] = [];
@@ -134,7 +147,7 @@ const sample: number[] = [];
 function pick(
   pool: Pool,
   excluded: readonly NodeId[] | undefined,
-  maySuspect: boolean,
+  isSkipped: CandidateTest,
   now: number,
 ): Candidate | undefined {
   const { candidates } = pool;
@@ -142,8 +155,9 @@ function pick(
   let quickestMs = Infinity;
   for (let i = 0; i < candidates.length && size < SAMPLE_SIZE; i++) {
     const index = (pool.next + i) % candidates.length;
-    const { health, member, measuredMs } = candidates[index]!;
-    if (health.path !== 'responsive' || (health.isSuspect && !maySuspect) || excluded?.includes(member.id)) continue;
+    const candidate = candidates[index]!;
+    const { health, member, measuredMs } = candidate;
+    if (health.path !== 'responsive' || isSkipped(candidate, now) || excluded?.includes(member.id)) continue;
     sample[size++] = index;
     quickestMs = Math.min(quickestMs, measuredMs);
   }

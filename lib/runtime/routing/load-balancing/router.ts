@@ -192,7 +192,8 @@ export class Router {
 
   private createRoute({ handler: { fullName } }: RouteQuery): Route {
     const known = this.measurements.get(fullName) ?? put(this.measurements, fullName, new WeakMap(), MAX_ROUTES);
-    const balancer = new Balancer(this.self.zone, this.rotation, known);
+    const { pressure } = this.engine.context;
+    const balancer = new Balancer(this.self.zone, this.rotation, known, (id, now) => pressure.isSwamped(id, now));
     this.rotation++;
     return { balancer, version: -1, starting: [] };
   }

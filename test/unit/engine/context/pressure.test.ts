@@ -106,6 +106,16 @@ describe('a starved node', () => {
     expect(pressure.delaySeconds).toBe(0);
   });
 
+  it('does not count the time between two short shortages as swamped', () => {
+    answer(0, 1_000);
+    answer(1_000, 1_000);
+    for (let now = 41_000; now <= 43_000; now += 1_000) answer(now - 1_000, now);
+    answer(43_000, 43_000);
+    expect(pressure.delaySeconds).toBe(1);
+    readUntil(45_000);
+    expect(pressure.delaySeconds).toBe(0);
+  });
+
   it('is not swamped by a short stall that no timer has reported yet', () => {
     pressure.recordInput(1_700);
     pressure.recordAnswer(1, 0, 1_700);

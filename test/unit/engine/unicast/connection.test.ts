@@ -60,6 +60,7 @@ describe('a connection', () => {
       const { pressure } = lab.context;
       pressure.recordAnnouncement(member.id, delaySeconds, 0);
       send();
+      connection.path.fallSilent(true);
       while (pressure.isStarved !== isStarved) pressure.woke(100, 1_000);
       for (const now of [1_500, 3_100]) connection.probedIndirectly(true, now);
       expect(connection.path.state).toBe(state);
