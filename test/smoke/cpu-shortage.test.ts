@@ -20,6 +20,7 @@ it.each([
   const during = await run(40, 0.4, short);
   await run(5);
   const after = await run(5);
+  await run(1);
   expect(during.datagrams).toBeLessThan(before.datagrams);
   expect([shareWithin(during.events, Infinity), shareWithin(after.events, 1_000), cluster.isWhole]).toEqual([
     1,
