@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { GwyhCache } from '../../lib/cache/index.js';
 import { alwaysGossip } from '../support/nodes/gossip-only.js';
 import { bytes, NodeCluster, text } from '../support/nodes/node-cluster.js';
 import { startQuotaFleet } from '../support/nodes/quota-fleet.js';
@@ -60,4 +61,60 @@ it('requests go around a replica that is short of CPU', async () => {
   await run(1, 0.4, 1);
   // A caller loses at most the request with which it finds out.
   expect(events.length - prompt).toBeLessThanOrEqual(5);
+});
+
+it('a member that announces a delay gets events that each follow an invalidation', async () => {
+  const cluster = new NodeCluster(1, { conditions: { latencyMs: 200 } });
+  const caches = [];
+  const [listener, emitter] = await cluster.add(2, node => caches.push(new GwyhCache(node)));
+  let received = 0;
+  listener.onBroadcast(() => received++);
+  announceDelay(listener, 1);
+  await cluster.pass(3_000);
+  for (let i = 0; i < 100; i++) {
+    void caches[1].invalidate(`row:${i}`);
+    void emitter.broadcast(bytes());
+    await cluster.pass(100, 50);
+  }
+  expect(received).toBeGreaterThan(85);
+});
+
+async function startServers() {
+  const cluster = new NodeCluster(1);
+  const [client, ...servers] = await cluster.add(3);
+  const calls = [];
+  const answers = { isHeld: false };
+  for (const node of servers) {
+    node.serve('echo', ({ payload }) => {
+      calls.push(node);
+      return answers.isHeld ? undefined : payload;
+    });
+  }
+  await cluster.pass(1_000);
+  return { cluster, client, servers, calls, answers };
+}
+
+it('a request with a key avoids a member that announces a delay', async () => {
+  const { cluster, client, calls } = await startServers();
+  await cluster.outcome(client.request('echo', bytes(), { key: 'a' }));
+  announceDelay(calls[0], 8);
+  await cluster.pass(3_000);
+  await cluster.outcome(client.request('echo', bytes(), { key: 'a' }));
+  expect(new Set(calls).size).toBe(2);
+});
+
+it.each([
+  { swamped: 1, runs: 2 },
+  { swamped: 2, runs: 1 },
+])('an idempotent request is repeated only at a member that announces no delay: %j', async ({ swamped, runs }) => {
+  const { cluster, client, servers, calls, answers } = await startServers();
+  const other = () => servers.find(node => node !== calls[0]);
+  answers.isHeld = true;
+  client.request('echo', bytes(), { idempotent: true, timeoutMs: 20_000 }).catch(String);
+  await cluster.pass(100);
+  if (swamped === 2) announceDelay(other(), 8);
+  await cluster.pass(3_000);
+  announceDelay(calls[0], 8);
+  await cluster.pass(3_000);
+  expect([calls.length, new Set(calls).size]).toEqual([runs, runs]);
 });

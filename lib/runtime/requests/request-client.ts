@@ -237,18 +237,20 @@ export class RequestClient implements CallHost {
     for (const id of reachability.takeUnprobed(isAwaited)) messenger.probe(id);
   }
 
-  /** A caller is waiting, so a key does not hold a request to a silent member. */
+  /** A caller is waiting, so a key does not hold a request to a silent or swamped member. */
   private choose({ query, excluded }: Pick<Call, 'query' | 'excluded'>, now: number): ReturnType<Router['choose']> {
-    const { router } = this.parts;
+    const { router, reachability } = this.parts;
     if (query.key === undefined || query.member !== undefined) return router.choose(query, excluded, now);
-    const silent = router.candidatesOf(query).filter(({ health }) => health.path !== 'responsive');
+    const late = router
+      .candidatesOf(query)
+      .filter(({ member, health }) => health.path !== 'responsive' || reachability.isSwamped(member.id, now));
     const choice = router.chooseByKey(
       query,
       query.key,
-      [...(excluded ?? []), ...silent.map(({ member }) => member.id)],
+      [...(excluded ?? []), ...late.map(({ member }) => member.id)],
       now,
     );
-    return typeof choice === 'object' || silent.length === 0 ? choice : router.choose(query, excluded, now);
+    return typeof choice === 'object' || late.length === 0 ? choice : router.choose(query, excluded, now);
   }
 
   private wait(call: Call, retryAt: number, now: number): number {
@@ -295,14 +297,16 @@ export class RequestClient implements CallHost {
     this.route(call, this.parts.scheduler.now());
   }
 
-  /** Sends the idempotent requests of a silent member to a second one. */
+  /** Sends the idempotent requests of a silent or swamped member to a second one. */
   private hedge(id: NodeId, now: number): void {
+    const { router, reachability } = this.parts;
+    const isOnlySwamped = reachability.pathOf(id) === 'responsive';
     let hopeless: string | undefined;
     for (const { call } of this.attempts.to(id)) {
       const { query, excluded } = call;
       if (call.hedge !== undefined || !call.mayRepeat || query.routeId === hopeless) continue;
-      const choice = this.parts.router.choose(query, excluded, now);
-      if (typeof choice !== 'string') {
+      const choice = router.choose(query, excluded, now);
+      if (typeof choice !== 'string' && !(isOnlySwamped && reachability.isSwamped(choice.member.id, now))) {
         this.counters.requestsRerouted++;
         this.attempts.begin(call, choice, now);
       } else if (excluded === undefined) hopeless = query.routeId;

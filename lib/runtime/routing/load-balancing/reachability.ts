@@ -71,6 +71,11 @@ export class Reachability {
     return this.members.get(id)?.path ?? 'responsive';
   }
 
+  /** Whether the member has announced that it is short of CPU, and answers late. */
+  isSwamped(id: NodeId, now: number): boolean {
+    return this.engine.context.pressure.isSwamped(id, now);
+  }
+
   isDraining(id: NodeId): boolean {
     return this.members.get(id)?.isDraining ?? false;
   }

@@ -192,8 +192,8 @@ export class Router {
 
   private createRoute({ handler: { fullName } }: RouteQuery): Route {
     const known = this.measurements.get(fullName) ?? put(this.measurements, fullName, new WeakMap(), MAX_ROUTES);
-    const { pressure } = this.engine.context;
-    const balancer = new Balancer(this.self.zone, this.rotation, known, (id, now) => pressure.isSwamped(id, now));
+    const { reachability } = this;
+    const balancer = new Balancer(this.self.zone, this.rotation, known, (id, now) => reachability.isSwamped(id, now));
     this.rotation++;
     return { balancer, version: -1, starting: [] };
   }
