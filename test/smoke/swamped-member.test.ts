@@ -118,3 +118,19 @@ it.each([
   await cluster.pass(3_000);
   expect([calls.length, new Set(calls).size]).toEqual([runs, runs]);
 });
+
+it('a key keeps its member while all announce a delay, the caller too', async () => {
+  const { cluster, client, calls } = await startServers();
+  client.serve('echo', ({ payload }) => {
+    calls.push(client);
+    return payload;
+  });
+  async function ownersOfKeys() {
+    for (const key of 'abcdefgh') await cluster.outcome(client.request('echo', bytes(), { key }));
+    return calls.splice(0).map(({ id }) => id);
+  }
+  const owners = await ownersOfKeys();
+  for (const node of cluster.nodes) announceDelay(node, 8);
+  await cluster.pass(3_000);
+  expect(await ownersOfKeys()).toEqual(owners);
+});

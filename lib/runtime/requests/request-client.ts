@@ -237,20 +237,17 @@ export class RequestClient implements CallHost {
     for (const id of reachability.takeUnprobed(isAwaited)) messenger.probe(id);
   }
 
-  /** A caller is waiting, so a key does not hold a request to a silent or swamped member. */
+  /** A caller is waiting, so a key holds a request to no silent member, and to a swamped one only if all are. */
   private choose({ query, excluded }: Pick<Call, 'query' | 'excluded'>, now: number): ReturnType<Router['choose']> {
     const { router, reachability } = this.parts;
     if (query.key === undefined || query.member !== undefined) return router.choose(query, excluded, now);
-    const late = router
-      .candidatesOf(query)
-      .filter(({ member, health }) => health.path !== 'responsive' || reachability.isSwamped(member.id, now));
-    const choice = router.chooseByKey(
-      query,
-      query.key,
-      [...(excluded ?? []), ...late.map(({ member }) => member.id)],
-      now,
-    );
-    return typeof choice === 'object' || late.length === 0 ? choice : router.choose(query, excluded, now);
+    const ids = router.candidatesOf(query).map(({ member }) => member.id);
+    const responsive = ids.filter(id => reachability.pathOf(id) === 'responsive' && !excluded?.includes(id));
+    const prompt = responsive.filter(id => !reachability.isSwamped(id, now));
+    const eligible = new Set(prompt.length > 0 ? prompt : responsive);
+    const skipped = ids.filter(id => !eligible.has(id));
+    const choice = router.chooseByKey(query, query.key, [...(excluded ?? []), ...skipped], now);
+    return typeof choice === 'object' || skipped.length === 0 ? choice : router.choose(query, excluded, now);
   }
 
   private wait(call: Call, retryAt: number, now: number): number {

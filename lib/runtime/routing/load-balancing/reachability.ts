@@ -71,9 +71,10 @@ export class Reachability {
     return this.members.get(id)?.path ?? 'responsive';
   }
 
-  /** Whether the member has announced that it is short of CPU, and answers late. */
+  /** Whether the member, which may be this node, announces that it is short of CPU and answers late. */
   isSwamped(id: NodeId, now: number): boolean {
-    return this.engine.context.pressure.isSwamped(id, now);
+    const { options, pressure } = this.engine.context;
+    return id === options.id ? pressure.delaySeconds > 0 : pressure.isSwamped(id, now);
   }
 
   isDraining(id: NodeId): boolean {
