@@ -18,6 +18,12 @@ function announcedAt(write) {
   return Math.max(write.invalidatedAt, write.transaction?.endedAt ?? 0);
 }
 
+/** When the first recheck has come that follows a job's end. */
+function recheckedAt({ invalidatedAt, call }) {
+  const rechecks = [1_000, 4_000, 16_000].map(ms => invalidatedAt + ms + TRAVEL_MS);
+  return Math.max(call.repliedAt + 1_000, rechecks.find(at => at > call.repliedAt) ?? 0);
+}
+
 /** All the ways in which a program may differ from the same one without a cache, each with the manual's sentence. */
 export const ALLOWED_DIFFERENCES = [
   {
@@ -46,7 +52,7 @@ export const ALLOWED_DIFFERENCES = [
     sentence: 'The cache cannot see when a background job ends.',
     read: (read, run) =>
       run.program.caller === 'job' &&
-      writesBefore(read, run).some(write => isUnfollowed(write) && read.startedAt < write.call.repliedAt + 1_000),
+      writesBefore(read, run).some(write => isUnfollowed(write) && read.startedAt < recheckedAt(write)),
   },
   {
     page: TRANSACTIONS,
