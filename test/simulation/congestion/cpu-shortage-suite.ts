@@ -47,6 +47,9 @@ async function startShop(options) {
   return { cluster: fleet.cluster, caches, calls, run };
 }
 
+const isSlow = ({ jobsMs, replyMs, isOldAfterASecond }) =>
+  isOldAfterASecond || replyMs > 1_000 || !(jobsMs[0] <= 1_000);
+
 export function testShortages(fleets) {
   it.each(fleets)('invalidations, jobs and requests are quick 20 s after a shortage of CPU: %j', async options => {
     const { cluster, caches, calls, run } = await startShop(options);
@@ -57,8 +60,6 @@ export function testShortages(fleets) {
     const after = await run(20);
     await run(2);
 
-    const isSlow = ({ jobsMs, replyMs, isOldAfterASecond }) =>
-      isOldAfterASecond || replyMs > 1_000 || !(jobsMs[0] <= 1_000);
     expect(during.filter(isSlow).length).toBeGreaterThan(0);
     expect(after.filter(isSlow)).toEqual([]);
     expect(flushes()).toEqual(flushesBefore);
