@@ -35,13 +35,7 @@ const since = release => ALL.slice(ALL.indexOf(release));
  * The longest scenarios come first.
  */
 const SCENARIOS = [
-  // 0.3.0 to 0.6.0 have the same sample app.
-  {
-    name: 'released sample apps',
-    releases: ALL.filter(each => !['0.3.0', '0.4.0', '0.5.0'].includes(each)),
-    run: sampleApp,
-    isSlow: true,
-  },
+  { name: 'released sample apps', releases: ALL, run: sampleApp, isSlow: true },
   ...ALL.map(release => ({
     name: 'published types',
     releases: [release],

@@ -4,9 +4,9 @@ import { CURRENT, runCommand } from '../installations.mjs';
 /** The released commands and flags still exist, and the command of each version works with nodes of all. */
 export async function commandLine(cluster, releases) {
   const versions = [CURRENT, ...releases];
-  const [current, ...helps] = await Promise.all(versions.map(readHelp));
-  for (const help of helps) assert.ok(help.includes('send --all'), 'the released help was not read');
-  const released = [...new Set(helps.flat())];
+  // Each release has passed this check, and so has every command and flag of the earlier ones.
+  const [current, released] = await Promise.all([CURRENT, releases.at(-1)].map(readHelp));
+  assert.ok(released.includes('send --all'), 'the released help was not read');
   const missing = released.filter(name => !current.includes(name));
   assert.ok(missing.length === 0, `Released commands or flags are missing:\n${missing.join('\n')}`);
 

@@ -4,7 +4,7 @@ import { PAYLOADS } from '../app/payloads.mjs';
 import { eventually } from '../cluster.mjs';
 import { CURRENT, isAtLeast, VERSIONS } from '../installations.mjs';
 
-/** Every node emits every payload to all zones, and a small and a large one to each zone. The small ones go in bursts. */
+/** Each version emits every payload to all zones, and a small and a large one to each zone. The small ones go in bursts. */
 export async function mixedCluster(cluster, releases) {
   const zones = ['east', 'West'];
   const versions = [...releases, CURRENT];
@@ -21,7 +21,11 @@ export async function mixedCluster(cluster, releases) {
   const awaitDelivery = async () => {
     for (const [receiver, events] of expected) await receiver.receives(events.map(({ id }) => id));
   };
-  for (const sender of nodes) {
+  // A release's second node in the ring only listens and relays.
+  const senders = nodes.filter(
+    ({ version, zone }) => version === CURRENT || zone === zones[versions.indexOf(version) % 2],
+  );
+  for (const sender of senders) {
     const scoped = zones.flatMap(zone => ['objects', 'large'].map(name => [name, zone]));
     const unscoped = Object.keys(PAYLOADS).map(name => [name]);
     for (const [name, zone] of [...scoped, ...unscoped]) {

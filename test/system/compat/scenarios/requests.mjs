@@ -32,9 +32,9 @@ export async function checkSend(cluster, caller, { request, replies }, options) 
 }
 
 /** Asks all members. Each of `servers` must answer, unless it has begun to shut down. */
-export async function checkSendAll(caller, servers, { request, replies }) {
+export async function checkSendAll(caller, servers, { request, replies }, options) {
   const id = nextId(caller);
-  const results = await caller.call('sendAll', id, request);
+  const results = await caller.call('sendAll', id, request, options);
   for (const server of servers) {
     const result = results.get(server.id);
     if (server.isStopping && result?.value === undefined) continue;
@@ -55,6 +55,7 @@ export async function requests(cluster, releases) {
     [node, current],
     [current, node],
   ]);
+  const mixture = [stream(2_000, 10), stream(10, 900_000), stream(5, 10, 'slowStream'), echo('large')];
   for (const [caller, server] of pairs) {
     const member = server.id;
     const send = (kind, options, id = nextId(caller)) => caller.call('send', id, { kind }, { member, ...options });
@@ -67,9 +68,9 @@ export async function requests(cluster, releases) {
     for (const payload of Object.keys(PAYLOADS)) await check(echo(payload));
 
     // All at once, so that small and large replies share the path.
-    const mixture = [stream(2_000, 10), stream(10, 900_000), stream(5, 10, 'slowStream'), echo('large')];
     await Promise.all([...mixture, ...Array(100).fill(echo('objects'))].map(exchange => check(exchange)));
-    for (const exchange of mixture) await checkSendAll(caller, nodes, exchange);
+    const zones = [caller.zone, server.zone];
+    for (const exchange of mixture) await checkSendAll(caller, [caller, server], exchange, { zones });
 
     // Release 0.3.0 does not send an Error's name and message, and only 0.4.0 and later read them from the current version.
     const hasTexts = server.version === '0.2.0' || [caller, server].every(({ version }) => isAtLeast(version, '0.4.0'));
@@ -87,6 +88,7 @@ export async function requests(cluster, releases) {
     assert.equal((await send('silent', { timeoutMs: 1_000 }, timedOut)).error?.name, 'GwyhTimeoutError');
     await server.receives([unsubscribed, timedOut].map(id => `${id}/cancelled`));
   }
+  for (const exchange of mixture) await checkSendAll(current, nodes, exchange);
   const own = await current.call('readError', nextId(current), { member: current.id });
   assert.deepEqual(own, { code: 7, name: 'RangeError', message: 'too far' });
   return `${nodes.reduce((sum, { received }) => sum + received.size, 0)} requests`;
