@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the socket tests on stand-ins for Alpine and arm64, with and without offload, and the demo on Alpine's.
+# Runs the socket tests on stand-ins for Alpine and arm64, and the demo on Alpine's.
 # Usage: run.sh [musl|arm64] [arguments for vitest]. Needs Debian on x64, root and pip.
 # Set TOOLS_DIR to keep the programs between runs.
 set -euo pipefail
@@ -73,7 +73,9 @@ for platform in "${platforms[@]}"; do
     (cd "$tools/$platform" && "install_$platform")
     chmod +x "$node"
   fi
-  for offload in true false; do
+  # Emulation is slow, and the main scenarios run on both sockets anyway.
+  if [ "$platform" = arm64 ]; then offloads=(true); else offloads=(true false); fi
+  for offload in "${offloads[@]}"; do
     echo "== $platform, Node.js $(on_platform "$node" --version), GWYH_OFFLOAD=$offload"
     export GWYH_OFFLOAD=$offload
     PLATFORM=$platform PLATFORM_NODE=$node on_platform \
