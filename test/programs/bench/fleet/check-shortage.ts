@@ -14,8 +14,6 @@ const OPTIONS = {
 } as const;
 
 const EVENTS_PER_SECOND = 10;
-/** On a slow machine, the events alone take most of the core, and little is left for the backlog. `--loops 0` shows that. */
-const MAX_RECOVERY_SECONDS = 120;
 /** It ends with this process at the latest. */
 const BUSY_LOOP = 'while kill -0 $PPID; do :; done';
 
@@ -42,14 +40,9 @@ await runWithChildren(() =>
     const windows = new Map([['In the shortage', await passWindow(60)]]);
     await Promise.all(loops.map(end));
     for (const seconds of [0, 20, 40]) windows.set(`From ${seconds} s after it`, await passWindow(20));
-    let hasRecovered = false;
-    for (let seconds = 60; seconds <= MAX_RECOVERY_SECONDS && !hasRecovered; seconds += 20) {
-      const window = await passWindow(15);
-      windows.set(`From ${seconds} s after it`, window);
-      await pause(5_000);
-      const { sent, lost, p50Ms } = await replicas.outcomeOf(window);
-      hasRecovered = sent > 0 && lost === 0 && p50Ms < 1_000;
-    }
+    const last = await passWindow(15);
+    windows.set('From a minute after it', last);
+    await pause(5_000);
 
     for (const [title, window] of windows) {
       const { sent, lost, missed, p50Ms, p99Ms } = await replicas.outcomeOf(window);
@@ -57,8 +50,9 @@ await runWithChildren(() =>
         `${title}: ${sent} events, ${lost} deliveries missing, ${missed} "missed" since, median ${p50Ms.toFixed(0)} ms, p99 ${p99Ms.toFixed(0)} ms\n`,
       );
     }
+    const { sent, lost, p50Ms } = await replicas.outcomeOf(last);
     await Promise.all([replicas.end(), bystanders.end()]);
-    assert.ok(hasRecovered, `The replicas have not recovered ${MAX_RECOVERY_SECONDS} s after the shortage.`);
+    assert.ok(sent > 0 && lost === 0 && p50Ms < 1_000, 'The replicas have not recovered a minute after the shortage.');
     return 0;
   }),
 );
