@@ -84,7 +84,8 @@ export async function runCell(library, { order, storer, hasKeys }, { killMs, job
   async function pass(ms, isDone = () => false) {
     for (let passed = 0; passed < ms && !isDone(); passed += 50) {
       network.advance(50);
-      await new Promise(setImmediate);
+      // A grace period also ends in real time. Its timer must get no turn, or a stall of the machine would shorten it.
+      await new Promise(process.nextTick);
     }
   }
 
@@ -128,10 +129,15 @@ export async function runCell(library, { order, storer, hasKeys }, { killMs, job
 /** Makes `gracePeriodMs` pass in virtual time. Returns a function that undoes it. */
 function replaceTimers(network) {
   const real = { setTimeout, clearTimeout };
+  const { now } = performance;
   globalThis.setTimeout = (run, ms = 0) => {
     const timer = { cancel: network.schedule(network.now() + ms, () => run()), unref: () => timer };
     return timer;
   };
   globalThis.clearTimeout = timer => timer?.cancel?.();
-  return () => Object.assign(globalThis, real);
+  performance.now = () => network.now();
+  return () => {
+    Object.assign(globalThis, real);
+    performance.now = now;
+  };
 }
