@@ -22,6 +22,9 @@ const SHORTAGE_MS = 5_000;
 /** A node is swamped once an answer may take this long, ms. */
 const SWAMPED_MS = 1_500;
 
+/** Its input is overdue once an answer may take this long, ms. */
+export const OVERDUE_INPUT_MS = 10_000;
+
 /** A timer that is set does not notice the end of the shortage, so a retry waits this long at most, ms. */
 const MAX_RETRY_MS = 10_000;
 
@@ -53,7 +56,8 @@ interface Announcement {
  * | Starved   | Timers are late                                      | Repeats nothing sooner than answers take          |
  * | Swamped   | It is starved, and its input waits for seconds       | Is not calm, and postpones its verdicts on others |
  *
- * A swamped node announces that, and its peers then treat it as it treats them.
+ * A swamped node announces that, and its peers then treat it as it treats them. If one of them is swamped too, the shortage
+ * is shared. A shared shortage in which input is overdue is severe.
  */
 export class Pressure {
   /** When an ack last came on any congested path. */
@@ -74,6 +78,8 @@ export class Pressure {
   private anySwampedUntil = -Infinity;
   /** When the node became swamped. A relapse right after its peers have stopped holding back is no new beginning. */
   private swampedSince = 0;
+  /** When its input was last overdue. */
+  private overdueAt = -Infinity;
   /** The excuse fades from this value and time. */
   private readonly peak = { ms: 0, at: -Infinity };
 
@@ -99,6 +105,16 @@ export class Pressure {
   /** Whether the member has announced that it is swamped. */
   isSwamped(id: NodeId, now: number): boolean {
     return this.announcedMs(id, now) > 0;
+  }
+
+  /** Whether this node and another member are both swamped, or have just been. */
+  isShortageShared(now: number): boolean {
+    return now < this.anySwampedUntil && (this.delaySeconds > 0 || this.ownExcuseMs(now) > 0);
+  }
+
+  /** Whether the shortage is shared, and input has lately been overdue. Ending sooner would cause a relapse. */
+  isShortageSevere(now: number): boolean {
+    return now - this.overdueAt < CALM_MS && this.isShortageShared(now);
   }
 
   /** The least time before this node repeats anything, to whichever member. 0 unless it is short of CPU. */
@@ -223,6 +239,7 @@ export class Pressure {
     const { answers, peak, heardAt } = this;
     if (!answers?.hasUnreadInput) return;
     const { timeoutMs } = answers;
+    if (timeoutMs >= OVERDUE_INPUT_MS) this.overdueAt = heardAt;
     // A node that hears nobody has no unread input, so its excuse fades.
     if (timeoutMs < Math.max(SWAMPED_MS, this.ownExcuseMs(heardAt))) return;
     if (heardAt - peak.at >= this.holdMs + SHORTAGE_MS) this.swampedSince = heardAt;

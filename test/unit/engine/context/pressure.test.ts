@@ -131,6 +131,33 @@ describe('a starved node', () => {
     expect(pressure.sparedMs('a', 4_000)).toBe(0);
   });
 
+  it.each([
+    [700, false, false],
+    [4_900, true, false],
+    [5_000, true, true],
+  ])(
+    'whose answers take %i ms, beside a swamped member, has a shared shortage: %j, a severe one: %j',
+    (ms, ...state) => {
+      const shortage = () => [pressure.isShortageShared(ms), pressure.isShortageSevere(ms)];
+      answer(0, ms);
+      expect(shortage()).toEqual([false, false]);
+      pressure.recordAnnouncement('b', 2, ms);
+      expect(shortage()).toEqual(state);
+    },
+  );
+
+  it('has a severe shortage for a minute after its input was last overdue', () => {
+    answer(0, 5_000);
+    answer(5_000, 5_000);
+    const severeAt = [];
+    for (let now = 6_000; now <= 70_000; now += 1_000) {
+      answer(now - 1_000, now);
+      pressure.recordAnnouncement('b', 2, now);
+      if (pressure.isShortageSevere(now)) severeAt.push(now);
+    }
+    expect([severeAt.length, severeAt.at(-1), pressure.isShortageShared(70_000)]).toEqual([59, 64_000, true]);
+  });
+
   it('ignores a member that others have overtaken', () => {
     answer(9_990, 10_000);
     pressure.recordTimeout('a', 0);
