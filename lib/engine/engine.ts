@@ -4,6 +4,7 @@ import type { BroadcastResult } from './broadcast/dissemination.js';
 import { EngineContext } from './context/engine-context.js';
 import type { EngineEvent } from './context/engine-event.js';
 import type { EngineOptions } from './context/engine-options.js';
+import { OverdueInput } from './context/overdue-input.js';
 import { Coordinator } from './coordinator.js';
 import type { Keyring } from './crypto/keyring.js';
 import type { Poller } from './flow/poller.js';
@@ -26,6 +27,7 @@ export class GwyhEngine {
   readonly context: EngineContext;
   private readonly coordinator: Coordinator;
   private readonly frames: FrameDispatch;
+  private readonly overdueInput: OverdueInput;
   /** When the last input came, monotonic ms. */
   now: number;
   /** True after a datagram that has left nothing to send, so that the caller may skip `nextTransmit`. */
@@ -38,6 +40,7 @@ export class GwyhEngine {
     this.context = new EngineContext(options);
     this.coordinator = new Coordinator(this.context, this);
     this.frames = new FrameDispatch(this.context, this.coordinator);
+    this.overdueInput = new OverdueInput(this.context);
   }
 
   /**
@@ -93,6 +96,7 @@ export class GwyhEngine {
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);
     this.coordinator.heartbeats.announceDelay(now);
+    this.overdueInput.review(this.isReady, now);
   }
 
   /** Reports how long the host worked while input or events waited. Long delays shrink the receive window. */

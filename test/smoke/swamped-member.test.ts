@@ -1,13 +1,9 @@
 import { expect, it } from 'vitest';
 import { GwyhCache } from '../../lib/cache/index.js';
+import { announceDelay } from '../support/nodes/announce-delay.js';
 import { alwaysGossip } from '../support/nodes/gossip-only.js';
 import { bytes, NodeCluster, text } from '../support/nodes/node-cluster.js';
 import { startQuotaFleet } from '../support/nodes/quota-fleet.js';
-
-/** The node answers at once, as one does that has just caught up. */
-function announceDelay(node, seconds) {
-  Object.defineProperty(node.running.engine.context.pressure, 'delaySeconds', { value: seconds });
-}
 
 it('a member that announces a delay gets requests while events flow to it', async () => {
   const cluster = new NodeCluster(1, { conditions: { latencyMs: 40 } });

@@ -7,8 +7,14 @@ import { bytes, NodeCluster, text } from './node-cluster.js';
 /** CPU time in each 100 ms. Eight replicas need about 0.85 ms, and 17 need 1.2 ms. */
 const AMPLE_MS = 10;
 
-/** Replicas with a CPU quota that all emit, ten events a second in all. */
-export async function startQuotaFleet({ replicas = 8, bystanders = 0, seed = 1, setUp = _node => {} } = {}) {
+/** Replicas with a CPU quota that all emit, ten events a second in all. Cold ones have sessions only with their links. */
+export async function startQuotaFleet({
+  replicas = 8,
+  bystanders = 0,
+  seed = 1,
+  isCold = false,
+  setUp = _node => {},
+} = {}) {
   const random = new SeededRandom(seed);
   const quotas = [];
   const cluster = new NodeCluster(seed, {
@@ -37,7 +43,7 @@ export async function startQuotaFleet({ replicas = 8, bystanders = 0, seed = 1, 
   for (const node of cluster.nodes) setUp(node);
 
   function emit(host) {
-    const event = { at: network.now(), delays: new Map() };
+    const event = { host, at: network.now(), delays: new Map() };
     void channels[host].broadcast(bytes(events.push(event) - 1));
     return event;
   }
@@ -64,6 +70,6 @@ export async function startQuotaFleet({ replicas = 8, bystanders = 0, seed = 1, 
     );
   }
 
-  await run(6, 100);
+  await (isCold ? cluster.pass(10_000) : run(6, 100));
   return { cluster, missed, downs, emit, run, shareWithin };
 }

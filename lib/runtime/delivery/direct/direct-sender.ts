@@ -195,6 +195,10 @@ export class DirectSender {
     this.pacer.release(listener, this.parts.scheduler.now());
   }
 
+  get isGossipPaused(): boolean {
+    return this.reminders.isPaused;
+  }
+
   gossipForewarning(lane: Lane, positions: readonly Position[]): void {
     this.reminders.addForewarning(lane, positions);
   }
@@ -284,6 +288,7 @@ export class DirectSender {
   private review(now: number): void {
     const { maxAgeMs } = this.parts.settings.repairCache;
     this.sendPending();
+    this.reminders.beginReview(this.parts.engine.context.pressure.isShortageSevere(now), now);
     for (const listener of this.active) {
       const isExpired = now - (listener.backlog.oldest?.at ?? now) >= maxAgeMs;
       // Drops the older half at once, because each separate gap raises `missed`.

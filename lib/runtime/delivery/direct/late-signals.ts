@@ -41,6 +41,8 @@ interface Listener {
 
 export interface SignalsHost {
   readonly parts: DeliveryParts;
+  /** Whether this review gossips nothing for listeners that are up. */
+  readonly isGossipPaused: boolean;
   /** Call during a review. Gossips a forewarning of these events. */
   gossipForewarning(lane: Lane, positions: readonly Position[]): void;
   /** Call during a review. Gossips a warning for all slow listeners of the lane. */
@@ -95,7 +97,8 @@ export class LateSignals {
     if (this.silence(now) === 'cut') this.beginGrace(now);
     if (backlog.oldest === undefined) return;
     const lateAt = Math.max(backlog.oldest.at + LATE_MS, this.graceUntil) + this.sparedMs(now);
-    const isGossipDue = now >= lateAt && this.stream(now) !== 'quick' && !this.isWarnedUntil(now - GOSSIP_INTERVAL_MS);
+    const needsGossip = now >= lateAt && this.stream(now) !== 'quick' && !this.isWarnedUntil(now - GOSSIP_INTERVAL_MS);
+    const isGossipDue = needsGossip && !this.host.isGossipPaused;
     if (isGossipDue) this.host.gossipWarning(lane);
     const warnAt = Math.max(lateAt, this.nextWarningAt);
     if (now >= warnAt) this.warn(now);
@@ -123,6 +126,7 @@ export class LateSignals {
     if (!listener.isUnreachable(WARNING_INTERVAL_MS, heardUntil) && !this.hasMissedForewarning(heardUntil))
       return false;
     if (member.isDown) return !backlog.isForService && host.canGossip(member.id, member.silentSince);
+    if (host.isGossipPaused) return false;
     if (this.awaitsNextWarning(now) && now >= this.graceUntil) return false;
     if (!listener.isCalm(now)) return !this.isWarnedUntil(now - WARNING_INTERVAL_MS);
     // Congestion may yet begin while relays are tried, and a reminder would then come too late.
@@ -159,7 +163,7 @@ export class LateSignals {
     if (listener.usesNotices || this.isWarnedUntil(now - WARNING_INTERVAL_MS)) return;
     const last = backlog.lastUntil(now - WARNING_INTERVAL_MS);
     const isForewarned = backlog.confirmed < gossiped.forewarning || this.awaitsNextWarning(now);
-    if (!isForewarned && this.stream(now) === 'full') {
+    if (!isForewarned && this.stream(now) === 'full' && !this.host.isGossipPaused) {
       gossiped.forewarning = last;
       this.host.gossipForewarning(lane, listener.lastOwedUpTo(last));
     }

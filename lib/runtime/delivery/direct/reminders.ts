@@ -5,6 +5,9 @@ import { WARNING_INTERVAL_MS } from '../messages/late-budget.js';
 import { type Fence, FOREWARNING, isShort, shortenPositions } from '../messages/positions-messages.js';
 import type { ListenerSender } from './listener-sender.js';
 
+/** In a severe shortage of CPU, a review that gossips is followed by a pause of this many ms. Each message costs every member several datagrams. */
+const PAUSE_MS = 120_000;
+
 export interface FenceOptions extends Pick<Fence, 'late' | 'overdue' | 'nextOverdue'> {
   /** By default, it is for all members. */
   readonly to?: NodeId;
@@ -16,6 +19,10 @@ export interface FenceOptions extends Pick<Fence, 'late' | 'overdue' | 'nextOver
  * crashed by then. Times are monotonic ms.
  */
 export class Reminders {
+  /** Whether the current review gossips only for listeners that are down. */
+  isPaused = false;
+  /** The last review that has gossiped without a pause, or has found no severe shortage. */
+  private pausedSince = -Infinity;
   private readonly sentAt = new WeakMap<Lane, number>();
   /** The events that reminders have last named for each listener. */
   private readonly named = new WeakMap<ListenerSender, readonly Position[]>();
@@ -24,8 +31,14 @@ export class Reminders {
   private readonly warnings = new Set<Lane>();
 
   constructor(
-    private readonly gossip: (lane: Lane, positions: Position[], now: number, options?: FenceOptions) => void,
+    private readonly send: (lane: Lane, positions: Position[], now: number, options?: FenceOptions) => void,
   ) {}
+
+  /** Call before the listeners are reviewed. */
+  beginReview(isShortageSevere: boolean, now: number): void {
+    if (!isShortageSevere) this.pausedSince = now;
+    this.isPaused = isShortageSevere && now - this.pausedSince < PAUSE_MS;
+  }
 
   addForewarning(lane: Lane, positions: readonly Position[]): void {
     const all = this.forewarnings.get(lane) ?? put(this.forewarnings, lane, []);
@@ -58,6 +71,11 @@ export class Reminders {
     const waiting = [...listeners].filter(listener => listener.lane === lane && listener.needsLastWarning);
     const nextOverdue = distinct(waiting.flatMap(listener => listener.lastOwed));
     if (nextOverdue.length > 0) this.gossip(lane, [], now, { late: lane.last, nextOverdue });
+  }
+
+  private gossip(lane: Lane, positions: Position[], now: number, options?: FenceOptions): void {
+    if (!this.isPaused) this.pausedSince = now;
+    this.send(lane, positions, now, options);
   }
 
   /** Gossip crosses a full link many times. To be rare, it carries the next warning too, which listeners apply later. */

@@ -1,0 +1,136 @@
+import { describe, expect, it, vi } from 'vitest';
+import { Reminders } from '../../lib/runtime/delivery/direct/reminders.js';
+import { Kind } from '../../lib/runtime/messaging/messages.js';
+import { announceDelay } from '../support/nodes/announce-delay.js';
+import { bytes, NodeCluster } from '../support/nodes/node-cluster.js';
+
+/** Four listeners, of which the swamped ones announce a delay. In a severe shortage, their input has just been overdue. */
+async function start({ swamped = [0, 1, 2, 3], seconds = 2, isSevere = false }) {
+  const cluster = new NodeCluster(1);
+  const received = [0, 0, 0, 0];
+  const nodes = await cluster.add(4, (node, index) => node.onBroadcast(() => received[index]++));
+  await cluster.outcome(nodes[0].broadcast(bytes()));
+  await cluster.pass(4_000);
+  received.fill(0);
+  for (const index of swamped) announceDelay(nodes[index], seconds);
+  await cluster.pass(2_000);
+  function keepSevere() {
+    for (const index of swamped) {
+      const { pressure } = nodes[index].running.engine.context;
+      pressure.overdueAt = cluster.network.now();
+      pressure.peak.at = cluster.network.now();
+    }
+  }
+  if (isSevere) keepSevere();
+  const gossipedBefore = nodes[0].running.engine.lastSequence;
+  const gossiped = () => nodes[0].running.engine.lastSequence - gossipedBefore;
+
+  async function pass(count, eachSecond = () => {}) {
+    for (let i = 0; i < count; i++) {
+      eachSecond();
+      await cluster.pass(1_000, 250);
+      if (isSevere) keepSevere();
+    }
+  }
+  const emitFor = count => pass(count, () => void nodes[0].broadcast(bytes()));
+  return { cluster, instances: cluster.instances, received, gossiped, pass, emitFor };
+}
+
+it.each([
+  { swamped: [3], isPrompt: true },
+  { swamped: [0, 3], isPrompt: false },
+])('a relay is found 10 s later if both ends are swamped: %j', async ({ swamped, isPrompt }) => {
+  const { cluster, instances, received, emitFor } = await start({ swamped });
+  // The listener's announcements still arrive.
+  cluster.network.block(instances[0].endpoint, instances[3].endpoint);
+  await emitFor(1);
+  await cluster.pass(9_000);
+  expect(received[3] === 1).toBe(isPrompt);
+  await cluster.pass(8_000);
+  expect(received[3]).toBe(1);
+});
+
+describe.each([{ isSevere: false }, { isSevere: true }])('in a shared shortage: %j', ({ isSevere }) => {
+  it('a reminder is gossiped for a silent listener unless it is severe', async () => {
+    const { cluster, instances, gossiped, emitFor } = await start({ isSevere });
+    cluster.cut(instances[0], instances[3]);
+    await emitFor(12);
+    expect(gossiped() === 0).toBe(isSevere);
+  });
+
+  it('warnings are gossiped for a slow listener unless it is severe, but within two minutes', async () => {
+    const { cluster, instances, gossiped, emitFor } = await start({ isSevere });
+    const [emitter, , , listener] = instances;
+    // The listener acknowledges its stream, but confirms no event, and much data is ahead of a warning.
+    vi.spyOn(emitter.node.running.engine.unicast, 'queuedFor').mockImplementation(id =>
+      id === listener.node.id ? 100_000 : 0,
+    );
+    const { sender } = emitter.node.running.messaging.events;
+    const receive = sender.receive.bind(sender);
+    sender.receive = (from, ...rest) => from === listener.node.id || receive(from, ...rest);
+    await emitFor(20);
+    expect(gossiped() === 0).toBe(isSevere);
+    if (isSevere) await emitFor(105);
+    expect(gossiped()).toBeGreaterThan(0);
+    expect(cluster.isWhole).toBe(true);
+  });
+
+  it('a late poll causes summaries unless it is severe', async () => {
+    const { cluster, instances, emitFor } = await start({ isSevere });
+    const send = vi.spyOn(instances[1].node.running.messaging.messenger, 'send');
+    await emitFor(1);
+    cluster.cut(instances[0], instances[1]);
+    await cluster.pass(10_000);
+    expect(send.mock.calls.some(([, kind]) => kind === Kind.eventPositions)).toBe(!isSevere);
+  });
+
+  it('a listener gets the last event of a crashed emitter from another', async () => {
+    const { cluster, instances, received, emitFor } = await start({ isSevere });
+    cluster.cut(instances[0], instances[3]);
+    await emitFor(1);
+    instances[0].crash();
+    await cluster.pass(20_000);
+    expect(received[3]).toBe(1);
+  });
+});
+
+it('a listener that no relay reaches is reminded of an expired event after the pause', async () => {
+  const { cluster, instances, emitFor, pass } = await start({ swamped: [0, 1], isSevere: true });
+  const { relays } = instances[0].node.running.engine.unicast;
+  vi.spyOn(relays, 'send').mockImplementation(() => {});
+  cluster.cut(instances[0], instances[3]);
+  await emitFor(1);
+  await pass(110);
+  expect(instances[3].missed).toEqual([]);
+  await pass(25);
+  expect(instances[3].missed).toHaveLength(1);
+});
+
+it('a review that gossips nothing does not start a pause', () => {
+  const reminders = new Reminders(() => {});
+  const isPausedAt = now => {
+    reminders.beginReview(true, now);
+    return reminders.isPaused;
+  };
+  expect([isPausedAt(0), isPausedAt(1_000)]).toEqual([false, false]);
+  reminders.addForewarning({}, []);
+  reminders.review(new Set(), 1_000);
+  expect([isPausedAt(2_000), isPausedAt(120_000), isPausedAt(121_000)]).toEqual([true, true, false]);
+});
+
+it.each([
+  { seconds: 10, raised: 3 },
+  { seconds: 9, raised: 0 },
+])('overdue input raises missed every 10 s: %j', async ({ seconds, raised }) => {
+  const { cluster, instances } = await start({ swamped: [3], seconds });
+  await cluster.pass(25_000);
+  expect(instances[3].missed.map(({ reason }) => reason)).toEqual(Array(raised).fill('delayed'));
+});
+
+it('overdue input raises nothing before the join', async () => {
+  const cluster = new NodeCluster(1);
+  const { node, missed } = await cluster.start({ peers: ['10.9.9.9:6969'] });
+  announceDelay(node, 10);
+  await cluster.pass(12_000);
+  expect(missed).toEqual([]);
+});
