@@ -71,3 +71,10 @@ describe.each([
     expect(isAware()).toBe(true);
   });
 });
+
+it('a shortage of six seconds raises no missed', async () => {
+  const { run, missed } = await startQuotaFleet();
+  await run(6, 0.2, 4);
+  await run(10);
+  expect(missed.flat()).toEqual([]);
+});

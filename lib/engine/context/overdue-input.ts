@@ -15,8 +15,7 @@ export class OverdueInput {
   review(isReady: boolean, now: number): void {
     const { pressure, events } = this.context;
     this.hasJoined ||= isReady;
-    const isOverdue = 1_000 * pressure.delaySeconds >= OVERDUE_INPUT_MS;
-    if (!this.hasJoined || !isOverdue || now - this.reportedAt < OVERDUE_INPUT_MS) return;
+    if (!this.hasJoined || !pressure.isInputLongOverdue(now) || now - this.reportedAt < OVERDUE_INPUT_MS) return;
     this.reportedAt = now;
     events.push({ type: 'missed', reason: 'delayed' });
   }

@@ -107,6 +107,11 @@ export class Pressure {
     return this.announcedMs(id, now) > 0;
   }
 
+  /** The answer time is a generous estimate, so the node must also have been swamped long enough for an event to be late. */
+  isInputLongOverdue(now: number): boolean {
+    return 1_000 * this.delaySeconds >= OVERDUE_INPUT_MS && now - this.swampedSince >= OVERDUE_INPUT_MS;
+  }
+
   /** Whether this node and another member are both swamped, or have just been. */
   isShortageShared(now: number): boolean {
     return now < this.anySwampedUntil && (this.delaySeconds > 0 || this.ownExcuseMs(now) > 0);
