@@ -26,4 +26,11 @@ export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
     appliesTo: ({ cache, mix }) => cache?.options.distribute === true && mix?.release === '0.10.0',
     ratios: { loads: 2 },
   },
+  {
+    reason:
+      'An instance that stays far behind with its input raises and logs "missed", so that fewer events are silently late.',
+    releases: ['0.10.0', '0.11.0'],
+    appliesTo: ({ shortage }) => shortage !== undefined && shortage.forMs >= 10_000,
+    ratios: { missed: 3, warnings: 2 },
+  },
 ];
