@@ -50,6 +50,24 @@ it.each([
   expect(received[3]).toBe(1);
 });
 
+it.each([
+  { swamped: [1, 3], isPrompt: true },
+  { swamped: [0, 1, 3], isPrompt: false },
+])('a silent stream is given up 10 s later if both ends are swamped: %j', async ({ swamped, isPrompt }) => {
+  const { cluster, instances, emitFor } = await start({ swamped });
+  const { engine, messaging } = instances[0].node.running;
+  vi.spyOn(engine.unicast.relays, 'send').mockImplementation(() => {});
+  // The announcement would expire behind the cut.
+  vi.spyOn(engine.context.pressure, 'announcedMs').mockReturnValue(2_000);
+  const abandon = vi.spyOn(messaging, 'abandon');
+  cluster.cut(instances[0], instances[3]);
+  await emitFor(1);
+  await cluster.pass(27_000);
+  expect(abandon.mock.calls.length > 0).toBe(isPrompt);
+  await cluster.pass(10_000);
+  expect(abandon).toHaveBeenCalled();
+});
+
 describe.each([{ isSevere: false }, { isSevere: true }])('in a shared shortage: %j', ({ isSevere }) => {
   it('a reminder is gossiped for a silent listener unless it is severe', async () => {
     const { cluster, instances, gossiped, emitFor } = await start({ isSevere });

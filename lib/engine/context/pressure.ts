@@ -25,6 +25,9 @@ const SWAMPED_MS = 1_500;
 /** Its input is overdue once an answer may take this long, ms. */
 export const OVERDUE_INPUT_MS = 10_000;
 
+/** A relay mostly adds to the input of two swamped nodes, so they look for one this much later, ms. */
+const RELAY_DELAY_MS = 10_000;
+
 /** A timer that is set does not notice the end of the shortage, so a retry waits this long at most, ms. */
 const MAX_RETRY_MS = 10_000;
 
@@ -151,6 +154,11 @@ export class Pressure {
    */
   sparedMs(id: NodeId, now: number): number {
     return now < this.anySwampedUntil ? this.excusedMs(id, now) : 0;
+  }
+
+  /** How much later a stream to the member looks for a relay, and so is given up. 0 unless both are swamped. */
+  relayDelayMs(id: NodeId, now: number): number {
+    return this.isSwamped(id, now) && this.isShortageShared(now) ? RELAY_DELAY_MS : 0;
   }
 
   recordAnnouncement(id: NodeId, delaySeconds: number, now: number): void {

@@ -23,9 +23,6 @@ const SILENCE_MS = 100;
 /** While this node is starved, a stream without messages of the application searches only after this silence, ms. */
 const STARVED_SILENCE_MS = 15_000;
 
-/** If both ends are swamped, a search waits this much longer, ms. It must still come well before `UNREACHABLE_MS`. */
-const SWAMPED_SILENCE_MS = 10_000;
-
 /** From this round trip on, saving one is worth the bytes of a longer search, ms. */
 const DISTANT_MS = 100;
 
@@ -120,8 +117,7 @@ export class Speculation {
     // Nodes that start together on one machine would keep its CPU full with copies, and with the relays' handshakes.
     const canWait = !this.selector.reportsCut && !this.hasMemberRelayed;
     if (canWait && pressure.isStarved && silentMs < STARVED_SILENCE_MS) return;
-    const areBothSwamped = pressure.isShortageShared(now) && pressure.isSwamped(this.id, now);
-    if (silentMs < pressure.sparedMs(this.id, now) + (areBothSwamped ? SWAMPED_SILENCE_MS : 0)) return;
+    if (silentMs < pressure.sparedMs(this.id, now) + pressure.relayDelayMs(this.id, now)) return;
     // Under pressure, only a long silence says that another path could do better.
     if (silentMs < (this.isUnderPressure(now) ? DIAL_MS : this.lateAcks.allowanceMs(now))) return;
     if (silentMs >= DIAL_MS) this.selector.liftConfinement();

@@ -5,7 +5,10 @@ import { WARNING_INTERVAL_MS } from '../messages/late-budget.js';
 import { type Fence, FOREWARNING, isShort, shortenPositions } from '../messages/positions-messages.js';
 import type { ListenerSender } from './listener-sender.js';
 
-/** In a severe shortage of CPU, a review that gossips is followed by a pause of this many ms. Each message costs every member several datagrams. */
+/**
+ * In a severe shortage of CPU, a review that gossips is followed by a pause of this many ms. Each message costs every
+ * member several datagrams.
+ */
 const PAUSE_MS = 120_000;
 
 export interface FenceOptions extends Pick<Fence, 'late' | 'overdue' | 'nextOverdue'> {
