@@ -66,7 +66,7 @@ function selectNames(names: string[], texts = ['']): string[] {
 }
 
 function positive(option: string, text: string): number {
-  if (!/^[1-9]\d{0,5}$/.test(text)) throw new UsageError(`--${option} takes a whole number from 1 to 999999.`);
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw new UsageError(`--${option} takes a whole number from 1 to 999999999.`);
   return Number(text);
 }
 
