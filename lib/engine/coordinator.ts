@@ -87,7 +87,10 @@ export class Coordinator {
       isMember: endpoint => members.hasEndpoint(endpoint),
       isPeer: id => peers.isResponsive(id, clock.now),
       isKnownNode: (id, endpoint) => this.seeds.has(endpoint) || membership.knows(id),
-      strangerAnswered: (id, endpoint) => this.unicast.failReplaced(id, endpoint),
+      strangerAnswered: (id, endpoint) => {
+        this.heartbeats.endExcuses(endpoint, clock.now, id);
+        this.unicast.failReplaced(id, endpoint);
+      },
       peerAnswered: (id, endpoint, now) => {
         this.seeds.answered(endpoint, id, now);
         this.readiness.update(now);
@@ -186,6 +189,7 @@ export class Coordinator {
     }
     // From the initiator, this packet also confirms the session.
     this.heartbeats.ping(peer, now);
+    this.heartbeats.endExcuses(peer.endpoint, now, peer.id);
     this.unicast.peerConnected(peer);
     if (peer.isObserver) this.feeds.observerFound(peer.id, now);
     this.feeds.reached(peer.id, now);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { GwyhCache } from '../../lib/cache/index.js';
-import { announceDelay } from '../support/nodes/announce-delay.js';
+import { announceDelay, assumeSevereShortage } from '../support/nodes/announce-delay.js';
 import { alwaysGossip } from '../support/nodes/gossip-only.js';
 import { bytes, NodeCluster, text } from '../support/nodes/node-cluster.js';
 import { startQuotaFleet } from '../support/nodes/quota-fleet.js';
@@ -11,6 +11,7 @@ it('a member that announces a delay gets requests while events flow to it', asyn
   server.onBroadcast(() => {});
   server.serve('echo', async ({ payload }) => payload);
   announceDelay(server, 1);
+  assumeSevereShortage(client);
   const replies = [];
   for (let step = 0; step < 100; step++) {
     void client.broadcast(bytes());
@@ -66,6 +67,7 @@ it('a member that announces a delay gets events that each follow an invalidation
   let received = 0;
   listener.onBroadcast(() => received++);
   announceDelay(listener, 1);
+  assumeSevereShortage(emitter);
   await cluster.pass(3_000);
   for (let i = 0; i < 100; i++) {
     void caches[1].invalidate(`row:${i}`);
@@ -90,14 +92,20 @@ async function startServers() {
   return { cluster, client, servers, calls, answers };
 }
 
-it('a request with a key avoids a member that announces a delay', async () => {
-  const { cluster, client, calls } = await startServers();
-  await cluster.outcome(client.request('echo', bytes(), { key: 'a' }));
-  announceDelay(calls[0], 8);
-  await cluster.pass(3_000);
-  await cluster.outcome(client.request('echo', bytes(), { key: 'a' }));
-  expect(new Set(calls).size).toBe(2);
-});
+it.each([
+  { seconds: 2, members: 2 },
+  { seconds: 1, members: 1 },
+])(
+  'a request with a key avoids a member that announces a delay, until that has caught up: %j',
+  async ({ seconds, members }) => {
+    const { cluster, client, calls } = await startServers();
+    await cluster.outcome(client.request('echo', bytes(), { key: 'a' }));
+    announceDelay(calls[0], seconds);
+    await cluster.pass(3_000);
+    await cluster.outcome(client.request('echo', bytes(), { key: 'a' }));
+    expect(new Set(calls).size).toBe(members);
+  },
+);
 
 it.each([
   { swamped: 1, runs: 2 },
@@ -129,4 +137,36 @@ it('a key keeps its member while all announce a delay, the caller too', async ()
   for (const node of cluster.nodes) announceDelay(node, 8);
   await cluster.pass(3_000);
   expect(await ownersOfKeys()).toEqual(owners);
+});
+
+it.each([
+  { evidence: 'none', isDown: false },
+  { evidence: 'a closed port', isDown: true },
+  { evidence: 'a successor', isDown: true },
+])(
+  'a crashed member that had announced a delay is down within 10 s only on evidence: %j',
+  async ({ evidence, isDown }) => {
+    const cluster = new NodeCluster(1);
+    const [first, , , victim] = await cluster.add(4);
+    const { endpoint } = cluster.instances[3];
+    announceDelay(victim, 30);
+    await cluster.pass(3_000);
+    cluster.instances[3].crash();
+    if (evidence === 'a closed port') for (const each of cluster.instances.slice(0, 3)) each.reportClosedPort(endpoint);
+    if (evidence === 'a successor') await cluster.start({ bind: `${endpoint.address}:${endpoint.port}` });
+    await cluster.pass(10_000);
+    expect(first.members().some(({ id }) => id === victim.id)).toBe(!isDown);
+  },
+);
+
+it('a member that announces a delay is excused again after a false report of a closed port', async () => {
+  const cluster = new NodeCluster(1);
+  const [first, , , slow] = await cluster.add(4);
+  announceDelay(slow, 30);
+  await cluster.pass(3_000);
+  for (const each of cluster.instances.slice(0, 3)) each.reportClosedPort(cluster.instances[3].endpoint);
+  await cluster.pass(1_000);
+  cluster.instances[3].stall();
+  await cluster.pass(12_000);
+  expect(first.members().map(({ id }) => id)).toContain(slow.id);
 });

@@ -6,6 +6,7 @@ import { Keyring } from '../../lib/engine/crypto/keyring.js';
 import { REJECT_AFTER_MS } from '../../lib/engine/crypto/session-limits.js';
 import { VirtualCluster } from '../support/engine/virtual-cluster.js';
 import { NodeCluster } from '../support/nodes/node-cluster.js';
+import { startQuotaFleet } from '../support/nodes/quota-fleet.js';
 import { addHost, createSwitch, joinAll, upTo } from '../simulation/direct/switch.js';
 import { startServer } from '../simulation/groups/servers.js';
 
@@ -185,5 +186,17 @@ it('every datagram of invalidations, and of preambles to members with and withou
   await cluster.outcome(nodes[0].requestAll('ask', Buffer.alloc(1)));
   await cluster.pass(500);
   expect(reader.stats()).toMatchObject({ entries: 1, flushes: 0 });
+  expect(digest()).toMatchSnapshot();
+});
+
+it('every datagram in a shortage of CPU, with a cut path and a crash', async () => {
+  const { cluster, run } = await startQuotaFleet({ replicas: 6 });
+  const { instances } = cluster;
+  const digest = hashDatagrams(cluster.network);
+  await run(20, 0.15, 4);
+  cluster.cut(instances[0], instances[1]);
+  instances[2].crash();
+  await run(20, 0.15, 4);
+  await run(10);
   expect(digest()).toMatchSnapshot();
 });

@@ -196,7 +196,7 @@ export class AntiEntropy {
     const usualMs = PAGE_ROUND_TRIPS * (peer.roundTrip.smoothedMs ?? Infinity) + PAGE_SPREAD_MS;
     const { pressure, timers } = this.context;
     // A peer on the same full machine reads the request late, and would then answer every repetition too.
-    if (pressure.isStarved) timers.set(this.timer, now + PAGE_TIMEOUT_MS * 2 ** this.tries);
+    if (pressure.countsAsStarved(now)) timers.set(this.timer, now + PAGE_TIMEOUT_MS * 2 ** this.tries);
     else timers.set(this.timer, now + Math.min(this.backoff * usualMs, PAGE_TIMEOUT_MS));
   }
 }

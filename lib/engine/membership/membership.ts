@@ -157,7 +157,7 @@ export class Membership {
   /** Records timer lateness. After a stall, refutes possible suspicions preemptively if `mayAnnounce` allows it. */
   woke(now: number, lateMs: number, mayAnnounce: () => boolean): void {
     // Announcements from starting or constantly stalling nodes would flood the cluster and add to the load.
-    const isSteady = this.health.isSteady && !this.context.pressure.isStarved;
+    const isSteady = this.health.isSteady && !this.context.pressure.countsAsStarved(now);
     const isWell = this.hasSettled(now) && !this.updates.areMany(now) && isSteady;
     this.health.woke(now, lateMs);
     if (!isWell || lateMs < STALL_RATIO * detectionMs(this.context.options.heartbeat)) return;

@@ -100,14 +100,14 @@ export class RetransmissionTimers {
   private timeoutMs({ roundTrip, oldestSentAt }: SendStream, next: Peer, now: number): number {
     const expectedMs = roundTrip.smoothedMs ?? 2 * (next.roundTrip.smoothedMs ?? next.current.answeredAfterMs);
     const ackDelayMs = 2 * ACK_DELAY_MS.normal + this.acks.remainingMs(oldestSentAt ?? now, now);
-    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + ackDelayMs, now, this.isAnythingFull);
+    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + ackDelayMs, now, this.isAnythingFull(now));
   }
 
   /**
    * Whether a full link or CPU may explain a silence. Only acks show congestion, so it counts as of the last one, and
    * on any path: the stream that suffers most may have had none.
    */
-  private get isAnythingFull(): boolean {
-    return this.pressure.isStarved || this.path.progressAt - this.pressure.congestedAt < CONGESTION_MS;
+  private isAnythingFull(now: number): boolean {
+    return this.pressure.countsAsStarved(now) || this.path.progressAt - this.pressure.congestedAt < CONGESTION_MS;
   }
 }

@@ -116,7 +116,7 @@ export class Speculation {
     this.testedIdleMs = 0;
     // Nodes that start together on one machine would keep its CPU full with copies, and with the relays' handshakes.
     const canWait = !this.selector.reportsCut && !this.hasMemberRelayed;
-    if (canWait && pressure.isStarved && silentMs < STARVED_SILENCE_MS) return;
+    if (canWait && pressure.countsAsStarved(now) && silentMs < STARVED_SILENCE_MS) return;
     if (silentMs < pressure.sparedMs(this.id, now) + pressure.relayDelayMs(this.id, now)) return;
     // Under pressure, only a long silence says that another path could do better.
     if (silentMs < (this.isUnderPressure(now) ? DIAL_MS : this.lateAcks.allowanceMs(now))) return;
@@ -200,7 +200,12 @@ export class Speculation {
   /** Whether the path is known to be full, or either end waits for the CPU. */
   private isBusy(now: number): boolean {
     const { overload, pressure } = this.context;
-    return this.lateAcks.isCongested(now) || overload.isBehind(now) || pressure.retryMs(this.id, now) > 0;
+    return (
+      this.lateAcks.isCongested(now) ||
+      overload.isBehind(now) ||
+      pressure.retryMs(this.id, now) > 0 ||
+      pressure.isShortageSevere(now)
+    );
   }
 
   private sendBeforeHandshake(data: UnicastData, now: number): void {

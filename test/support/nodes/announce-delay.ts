@@ -2,3 +2,10 @@
 export function announceDelay(node, seconds) {
   Object.defineProperty(node.running.engine.context.pressure, 'delaySeconds', { value: seconds });
 }
+
+/** The node acts as in a severe shortage of CPU from now on, although it has enough. */
+export function assumeSevereShortage(node) {
+  const { pressure } = node.running.engine.context;
+  pressure.isShortageSevere = () => true;
+  pressure.isCalm = () => false;
+}

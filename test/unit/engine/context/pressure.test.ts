@@ -122,7 +122,7 @@ describe('a starved node', () => {
     expect(stateAt(1_700)).toMatchObject({ excusedMs: 0, isCalm: true });
   });
 
-  it('spares a member its warnings only while some member is swamped', () => {
+  it('spares a member relayed copies only while some member is swamped', () => {
     answer(0, 4_000);
     expect(pressure.sparedMs('a', 4_000)).toBe(0);
     pressure.recordAnnouncement('b', 2, 4_000);
@@ -156,6 +156,14 @@ describe('a starved node', () => {
       if (pressure.isShortageSevere(now)) severeAt.push(now);
     }
     expect([severeAt.length, severeAt.at(-1), pressure.isShortageShared(70_000)]).toEqual([59, 64_000, true]);
+  });
+
+  it('excuses nothing of a member whose process has ended, until that member announces itself again', () => {
+    answer(0, 4_000);
+    pressure.recordEnd('a', 4_000);
+    expect([stateAt(4_000).excusedMs, stateAt(4_000, 'b').excusedMs]).toEqual([0, 8_000]);
+    pressure.recordAnnouncement('a', 0, 4_000);
+    expect(stateAt(4_000).excusedMs).toBe(8_000);
   });
 
   it('ignores a member that others have overtaken', () => {
