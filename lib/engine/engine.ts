@@ -69,7 +69,7 @@ export class GwyhEngine {
     const peer = peers.ofSession(session);
     if (peer === undefined) return;
     peers.received(peer, session, now);
-    this.context.pressure.recordInput(now);
+    this.context.ownDelay.recordInput(now);
     const { isProbed } = peer;
     if (isProbed) liveness.probes.reached(peer.id);
     const hasMoved = !peer.address.receivedFrom(from) && counter === session.highestReceived;
@@ -90,8 +90,7 @@ export class GwyhEngine {
     if (this.hasLeft) return;
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
     this.context.overload.woke(lateMs, now);
-    this.context.pressure.woke(lateMs, now);
-    if (unreadMs > 0) this.context.pressure.recordUnread(unreadMs, now);
+    this.context.ownDelay.woke(lateMs, unreadMs, now);
     this.now = now;
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);

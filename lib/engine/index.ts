@@ -43,6 +43,7 @@ export {
   type Strategy,
   usesBridges,
 } from './context/engine-options.js';
+export { PressureLevel } from './context/pressure.js';
 export { passphraseSalt } from './crypto/key-schedule.js';
 export { Keyring, MAX_KEYS } from './crypto/keyring.js';
 export { GwyhEngine } from './engine.js';

@@ -6,7 +6,9 @@ import { MessagePackWriter } from '../wire/message-pack-writer.js';
 import { Counters } from './counters.js';
 import type { EngineEvent } from './engine-event.js';
 import type { EngineOptions } from './engine-options.js';
+import { MemberDelays } from './member-delays.js';
 import { Overload } from './overload.js';
+import { OwnDelay } from './own-delay.js';
 import { Pressure } from './pressure.js';
 import { SpeculationBudget } from './speculation-budget.js';
 
@@ -19,13 +21,17 @@ export class EngineContext {
   readonly counters = new Counters();
   readonly events = new Fifo<EngineEvent>();
   readonly overload = new Overload();
-  readonly pressure = new Pressure();
+  readonly ownDelay = new OwnDelay();
+  readonly memberDelays = new MemberDelays(this.ownDelay);
+  readonly pressure: Pressure;
   /** Pays for gossip that goes to a feed after a loss. Unicast has its own, so that neither starves the other. */
   readonly gossipBudget = new SpeculationBudget();
   /** Writes one frame at a time. */
   readonly writer = new MessagePackWriter(2 * NETWORK_DATAGRAM_BYTES, () => new ArrayBuffer(FRAME_SLAB_BYTES));
 
-  constructor(readonly options: EngineOptions) {}
+  constructor(readonly options: EngineOptions) {
+    this.pressure = new Pressure(options.id, this.overload, this.ownDelay, this.memberDelays);
+  }
 
   /** Varies a delay by up to 25 %, so that nodes do not act in step. */
   jittered(ms: number): number {

@@ -1,9 +1,9 @@
 import type { EngineContext } from './engine-context.js';
-import { OVERDUE_INPUT_MS } from './pressure.js';
+import { OVERDUE_INPUT_MS } from './own-delay.js';
 
 /**
  * A node whose input is overdue raises `missed` by itself. Warnings of late events would wait in that input, and emitters
- * hardly gossip any in a severe shortage of CPU.
+ * gossip few in a severe shortage of CPU.
  */
 export class OverdueInput {
   /** Before that, no event is promised to the node. */
@@ -13,10 +13,15 @@ export class OverdueInput {
   constructor(private readonly context: EngineContext) {}
 
   review(isReady: boolean, now: number): void {
-    const { pressure, events } = this.context;
     this.hasJoined ||= isReady;
-    if (!this.hasJoined || !pressure.isInputLongOverdue(now) || now - this.reportedAt < OVERDUE_INPUT_MS) return;
+    if (!this.hasJoined || !this.isLongOverdue(now) || now - this.reportedAt < OVERDUE_INPUT_MS) return;
     this.reportedAt = now;
-    events.push({ type: 'missed', reason: 'delayed' });
+    this.context.events.push({ type: 'missed', reason: 'delayed' });
+  }
+
+  /** The answer time is a generous estimate, so the node must also have been swamped long enough for an event to be late. */
+  private isLongOverdue(now: number): boolean {
+    const { seconds, swampedSince } = this.context.ownDelay;
+    return 1_000 * seconds >= OVERDUE_INPUT_MS && now - swampedSince >= OVERDUE_INPUT_MS;
   }
 }

@@ -2,6 +2,7 @@ import type { NodeId } from '../base/node-id.js';
 import { put } from '../base/put.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { PressureLevel } from '../context/pressure.js';
 import type { Peer } from '../peers/peer.js';
 
 /** Min time between syncs, ms. While a cluster forms, all digests differ and every heartbeat would start one. */
@@ -196,7 +197,7 @@ export class AntiEntropy {
     const usualMs = PAGE_ROUND_TRIPS * (peer.roundTrip.smoothedMs ?? Infinity) + PAGE_SPREAD_MS;
     const { pressure, timers } = this.context;
     // A peer on the same full machine reads the request late, and would then answer every repetition too.
-    if (pressure.countsAsStarved(now)) timers.set(this.timer, now + PAGE_TIMEOUT_MS * 2 ** this.tries);
+    if (pressure.level(now) >= PressureLevel.starved) timers.set(this.timer, now + PAGE_TIMEOUT_MS * 2 ** this.tries);
     else timers.set(this.timer, now + Math.min(this.backoff * usualMs, PAGE_TIMEOUT_MS));
   }
 }

@@ -61,8 +61,8 @@ export class Liveness {
   /** Called repeatedly while a link or a dialled feed has not answered since `since`. */
   silent(id: NodeId, since: number, now: number): void {
     const timeoutMs = this.health.extraTimeout * detectionMs(this.context.options.heartbeat);
-    if (now - since < Math.max(timeoutMs, this.context.pressure.excusedMs(id, now)) || this.membership.isSettled(id))
-      return;
+    if (now - since < timeoutMs || now < this.context.pressure.deadline('silence', id, since, now)) return;
+    if (this.membership.isSettled(id)) return;
     if (this.peers.get(id) === undefined && this.isAnswering(id, since)) return;
     this.detector.startProbe(id, since, now);
   }

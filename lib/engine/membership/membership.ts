@@ -13,6 +13,7 @@ import {
 } from '../base/member.js';
 import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { PressureLevel } from '../context/pressure.js';
 import { isFresh } from '../peers/heartbeats.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
@@ -157,7 +158,7 @@ export class Membership {
   /** Records timer lateness. After a stall, refutes possible suspicions preemptively if `mayAnnounce` allows it. */
   woke(now: number, lateMs: number, mayAnnounce: () => boolean): void {
     // Announcements from starting or constantly stalling nodes would flood the cluster and add to the load.
-    const isSteady = this.health.isSteady && !this.context.pressure.countsAsStarved(now);
+    const isSteady = this.health.isSteady && this.context.pressure.level(now) < PressureLevel.starved;
     const isWell = this.hasSettled(now) && !this.updates.areMany(now) && isSteady;
     this.health.woke(now, lateMs);
     if (!isWell || lateMs < STALL_RATIO * detectionMs(this.context.options.heartbeat)) return;
@@ -259,7 +260,8 @@ export class Membership {
       (isResponsive || knowsAddress) && sender !== peer && peer.address.isFormer(updates.endpoint)
         ? { ...updates, endpoint: undefined }
         : updates;
-    const heldMs = held === undefined ? 0 : now - held.changedAt - this.context.pressure.excusedMs(held.id, now);
+    const heldMs =
+      held === undefined ? 0 : now - this.context.pressure.deadline('silence', held.id, held.changedAt, now);
     const heldFor = heldMs / detectionMs(this.context.options.heartbeat);
     const isReported = sender !== undefined && held !== undefined;
     const record = isReported ? suspectFirst(reported, held, sender.id, heldFor) : reported;

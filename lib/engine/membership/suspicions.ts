@@ -103,7 +103,7 @@ export class Suspicions {
 
   private expire(suspicion: Suspicion, member: Member, now: number): void {
     const { timers, pressure } = this.context;
-    const end = Math.max(pressure.postpone(this.endOf(suspicion, member, now), now, member.id), this.health.graceUntil);
+    const end = Math.max(pressure.reviewAt(member.id, this.endOf(suspicion, member, now), now), this.health.graceUntil);
     if (now < end) return timers.set(suspicion.timer, end);
     if (this.host.hasReceivedSince(member, suspicion.since)) {
       suspicion.since = now;

@@ -171,7 +171,7 @@ export class PositionSender {
   private retransmit(now: number): void {
     const { pressure, timers } = this.context;
     const [oldest] = this.inFlight.values();
-    const dueAt = pressure.postpone(oldest!.sentAt, now, this.peer.id);
+    const dueAt = pressure.reviewAt(this.peer.id, oldest!.sentAt, now);
     if (now < dueAt) return timers.set(this.retransmitTimer, dueAt);
     this.timeouts++;
     for (const { frame } of this.inFlight.values()) this.transmit(frame, now);

@@ -1,5 +1,6 @@
 import type { NodeId } from '../base/node-id.js';
-import type { Pressure } from '../context/pressure.js';
+import type { EngineContext } from '../context/engine-context.js';
+import { PressureLevel } from '../context/pressure.js';
 import type { Peer } from '../peers/peer.js';
 import { ACK_DELAY_MS, type AckAllowance } from './ack-delay.js';
 import { CONGESTION_MS, type LateAcks } from './late-acks.js';
@@ -35,12 +36,12 @@ export class RetransmissionTimers {
     private readonly path: PathMonitor,
     private readonly acks: AckAllowance,
     private readonly lateAcks: LateAcks,
-    private readonly pressure: Pressure,
+    private readonly context: Pick<EngineContext, 'pressure' | 'ownDelay'>,
   ) {}
 
   get nextAt(): number {
     // A shortage of CPU may have begun since the timers were armed.
-    const earliestAt = this.armedAt + this.pressure.retryMs(this.id, this.armedAt);
+    const earliestAt = this.armedAt + this.context.pressure.retryMs(this.id, this.armedAt);
     return Math.max(earliestAt, Math.min(this.timeoutAt, this.lossProbeAt));
   }
 
@@ -72,7 +73,7 @@ export class RetransmissionTimers {
   expire(now: number): Expiry | 'none' {
     if (now < this.nextAt) return 'none';
     this.expiries++;
-    this.pressure.recordTimeout(this.id, this.armedAt);
+    this.context.ownDelay.recordTimeout(this.id, this.armedAt);
     this.lossProbeAt = Infinity;
     if (now < this.timeoutAt) return 'loss_probe';
     this.timeoutAt = Infinity;
@@ -108,6 +109,7 @@ export class RetransmissionTimers {
    * on any path: the stream that suffers most may have had none.
    */
   private isAnythingFull(now: number): boolean {
-    return this.pressure.countsAsStarved(now) || this.path.progressAt - this.pressure.congestedAt < CONGESTION_MS;
+    const { pressure } = this.context;
+    return pressure.level(now) >= PressureLevel.starved || this.path.progressAt - pressure.congestedAt < CONGESTION_MS;
   }
 }

@@ -1,6 +1,7 @@
 import { MAX_FRAME_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { PressureLevel } from '../context/pressure.js';
 import type { SpeculationBudget } from '../context/speculation-budget.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { UnicastData } from '../wire/unicast-frames.js';
@@ -116,8 +117,8 @@ export class Speculation {
     this.testedIdleMs = 0;
     // Nodes that start together on one machine would keep its CPU full with copies, and with the relays' handshakes.
     const canWait = !this.selector.reportsCut && !this.hasMemberRelayed;
-    if (canWait && pressure.countsAsStarved(now) && silentMs < STARVED_SILENCE_MS) return;
-    if (silentMs < pressure.sparedMs(this.id, now) + pressure.relayDelayMs(this.id, now)) return;
+    if (canWait && pressure.level(now) >= PressureLevel.starved && silentMs < STARVED_SILENCE_MS) return;
+    if (now < pressure.deadline('relay', this.id, now - silentMs, now)) return;
     // Under pressure, only a long silence says that another path could do better.
     if (silentMs < (this.isUnderPressure(now) ? DIAL_MS : this.lateAcks.allowanceMs(now))) return;
     if (silentMs >= DIAL_MS) this.selector.liftConfinement();
@@ -199,13 +200,9 @@ export class Speculation {
 
   /** Whether the path is known to be full, or either end waits for the CPU. */
   private isBusy(now: number): boolean {
-    const { overload, pressure } = this.context;
-    return (
-      this.lateAcks.isCongested(now) ||
-      overload.isBehind(now) ||
-      pressure.retryMs(this.id, now) > 0 ||
-      pressure.isShortageSevere(now)
-    );
+    const { pressure } = this.context;
+    if (this.lateAcks.isCongested(now)) return true;
+    return pressure.level(now) >= PressureLevel.stalled || pressure.announcedMs(this.id, now) > 0;
   }
 
   private sendBeforeHandshake(data: UnicastData, now: number): void {

@@ -93,7 +93,7 @@ export class UnicastReceiver {
   piggybackAck(writer: MessagePackWriter): void {
     const { stream } = this;
     if (stream.ackAt < Infinity && !stream.hasGap)
-      writeUnicastAck(writer, stream.takeAck(true), this.context.pressure.delaySeconds);
+      writeUnicastAck(writer, stream.takeAck(true), this.context.ownDelay.seconds);
   }
 
   /** Frees the buffers when the member has departed. */
@@ -119,7 +119,7 @@ export class UnicastReceiver {
   private takeAck(isDirect: boolean): Uint8Array {
     const { writer } = this.context;
     writer.reset();
-    writeUnicastAck(writer, this.stream.takeAck(isDirect), this.context.pressure.delaySeconds);
+    writeUnicastAck(writer, this.stream.takeAck(isDirect), this.context.ownDelay.seconds);
     return writer.take();
   }
 }

@@ -238,7 +238,7 @@ export class Retransmission {
     }
     const roundTrips = peer === undefined ? 0 : REPAIR_RETRY_ROUND_TRIPS * roundTripMs(peer);
     // The retry normally asks another peer, so it does not wait for the delay that this one has announced.
-    const minRetryMs = peer === undefined ? 0 : this.context.pressure.ownRetryMs;
+    const minRetryMs = peer === undefined ? 0 : this.context.pressure.retryMs(undefined, now);
     request.retryAt = now + Math.max(timeoutMs, roundTrips, minRetryMs) + missing * REPAIR_SEGMENT_MS;
     request.sentTo(peer, wanted.at(-2)! + wanted.at(-1)! - 1, now);
   }

@@ -1,54 +1,63 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Pressure } from '../../../../lib/engine/context/pressure.js';
+import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
+import { PressureLevel } from '../../../../lib/engine/index.js';
 
 let pressure;
+let ownDelay;
+let memberDelays;
+let overload;
 let readAt;
 
 beforeEach(() => {
-  pressure = new Pressure();
+  ({ pressure, ownDelay, memberDelays, overload } = new EngineContext({ id: 'self' }));
   readAt = 0;
-  pressure.recordInput(0);
+  ownDelay.recordInput(0);
 });
 
-const wake = (count, lateMs) => Array.from({ length: count }, () => pressure.woke(lateMs, 0));
+const wake = (count, lateMs) => Array.from({ length: count }, () => ownDelay.woke(lateMs, 0, 0));
+
+it('one stall raises the level for half a second', () => {
+  overload.woke(100, 0);
+  expect([pressure.level(499), pressure.level(500)]).toEqual([PressureLevel.stalled, PressureLevel.none]);
+});
 
 describe('a node is starved', () => {
   it('while its timers keep firing late', () => {
     wake(10, 100);
-    expect(pressure.isStarved).toBe(true);
+    expect(ownDelay.isStarved).toBe(true);
     wake(20, 1);
-    expect(pressure.isStarved).toBe(false);
+    expect(ownDelay.isStarved).toBe(false);
   });
 
   it('neither by one long stall, nor by a short one before every fourth timer', () => {
     wake(1, 60_000);
-    expect(pressure.isStarved).toBe(false);
+    expect(ownDelay.isStarved).toBe(false);
     for (let i = 1; i <= 80; i++) wake(1, i % 4 === 0 ? 60 : 1);
-    expect(pressure.isStarved).toBe(false);
+    expect(ownDelay.isStarved).toBe(false);
   });
 });
 
 function readUntil(now) {
-  for (; readAt < now; readAt += 100) pressure.recordInput(readAt);
-  pressure.recordInput(now);
+  for (; readAt < now; readAt += 100) ownDelay.recordInput(readAt);
+  ownDelay.recordInput(now);
 }
 
 function answer(sentAt, now) {
   readUntil(now);
-  pressure.recordAnswer(sentAt, 0, now);
+  ownDelay.recordAnswer(sentAt, 0, now);
 }
 
 const stateAt = (now, id = 'a') => ({
   retryMs: Math.round(pressure.retryMs(id, now)),
-  excusedMs: pressure.excusedMs(id, now),
+  excusedMs: pressure.deadline('silence', id, 0, now),
   isCalm: pressure.isCalm(id, now),
 });
 const HEALTHY = { retryMs: 0, excusedMs: 0, isCalm: true };
 
 it('slow answers change nothing on a node that has enough CPU', () => {
   answer(0, 5_000);
-  pressure.recordTimeout('a', 1_000);
-  expect([stateAt(5_000), pressure.delaySeconds]).toEqual([HEALTHY, 0]);
+  ownDelay.recordTimeout('a', 1_000);
+  expect([stateAt(5_000), ownDelay.seconds]).toEqual([HEALTHY, 0]);
 });
 
 describe('a starved node', () => {
@@ -61,7 +70,7 @@ describe('a starved node', () => {
     [90_000, { retryMs: 10_000, excusedMs: 120_000, isCalm: false }, 120],
   ])('whose answers take %i ms has %j, and announces %i s', (ms, state, seconds) => {
     answer(0, ms);
-    expect([stateAt(ms), pressure.delaySeconds]).toEqual([state, seconds]);
+    expect([stateAt(ms), ownDelay.seconds]).toEqual([state, seconds]);
   });
 
   it('forgets a long wait at the first quick answer', () => {
@@ -71,17 +80,17 @@ describe('a starved node', () => {
   });
 
   it('is not swamped by a freeze, which leaves a gap in its input', () => {
-    pressure.recordInput(10_000);
-    pressure.recordAnswer(1, 0, 10_000);
+    ownDelay.recordInput(10_000);
+    ownDelay.recordAnswer(1, 0, 10_000);
     expect(stateAt(10_000)).toEqual({ ...HEALTHY, retryMs: 200 });
   });
 
   it('is not swamped by long turns, unless they leave input unread', () => {
     wake(5, 900);
     answer(0, 900);
-    expect([stateAt(900), pressure.delaySeconds]).toEqual([{ ...HEALTHY, retryMs: 1_800 }, 0]);
-    pressure.recordUnread(900, 900);
-    expect(pressure.delaySeconds).toBe(2);
+    expect([stateAt(900), ownDelay.seconds]).toEqual([{ ...HEALTHY, retryMs: 1_800 }, 0]);
+    ownDelay.woke(900, 900, 900);
+    expect(ownDelay.seconds).toBe(2);
   });
 
   it.each([
@@ -89,8 +98,8 @@ describe('a starved node', () => {
     [['a', 'b', 'c'], 4_000, 4],
   ])('whose frames to %j time out retries after %i ms, and announces %i s', (ids, retryMs, seconds) => {
     readUntil(2_001);
-    for (const id of ids) pressure.recordTimeout(id, 1);
-    expect([stateAt(2_001).retryMs, pressure.delaySeconds]).toEqual([retryMs, seconds]);
+    for (const id of ids) ownDelay.recordTimeout(id, 1);
+    expect([stateAt(2_001).retryMs, ownDelay.seconds]).toEqual([retryMs, seconds]);
   });
 
   it.each([
@@ -101,9 +110,9 @@ describe('a starved node', () => {
     for (let now = 1_000; now <= endAt; now += 1_000) answer(now - 1_000, now);
     answer(endAt, endAt);
     readUntil(endAt + holdMs - 1);
-    expect(pressure.delaySeconds).toBe(1);
+    expect(ownDelay.seconds).toBe(1);
     readUntil(endAt + holdMs);
-    expect(pressure.delaySeconds).toBe(0);
+    expect(ownDelay.seconds).toBe(0);
   });
 
   it('does not count the time between two short shortages as swamped', () => {
@@ -111,40 +120,36 @@ describe('a starved node', () => {
     answer(1_000, 1_000);
     for (let now = 41_000; now <= 43_000; now += 1_000) answer(now - 1_000, now);
     answer(43_000, 43_000);
-    expect(pressure.delaySeconds).toBe(1);
+    expect(ownDelay.seconds).toBe(1);
     readUntil(45_000);
-    expect(pressure.delaySeconds).toBe(0);
+    expect(ownDelay.seconds).toBe(0);
   });
 
   it('is not swamped by a short stall that no timer has reported yet', () => {
-    pressure.recordInput(1_700);
-    pressure.recordAnswer(1, 0, 1_700);
+    ownDelay.recordInput(1_700);
+    ownDelay.recordAnswer(1, 0, 1_700);
     expect(stateAt(1_700)).toMatchObject({ excusedMs: 0, isCalm: true });
   });
 
   it('spares a member relayed copies only while some member is swamped', () => {
     answer(0, 4_000);
-    expect(pressure.sparedMs('a', 4_000)).toBe(0);
-    pressure.recordAnnouncement('b', 2, 4_000);
-    expect(pressure.sparedMs('a', 4_000)).toBe(8_000);
-    pressure.recordAnnouncement('b', 0, 4_000);
-    expect(pressure.sparedMs('a', 4_000)).toBe(0);
+    expect(pressure.deadline('relay', 'a', 0, 4_000)).toBe(0);
+    memberDelays.record('b', 2, 4_000);
+    expect(pressure.deadline('relay', 'a', 0, 4_000)).toBe(8_000);
+    memberDelays.record('b', 0, 4_000);
+    expect(pressure.deadline('relay', 'a', 0, 4_000)).toBe(0);
   });
 
   it.each([
-    [700, false, false],
-    [4_900, true, false],
-    [5_000, true, true],
-  ])(
-    'whose answers take %i ms, beside a swamped member, has a shared shortage: %j, a severe one: %j',
-    (ms, ...state) => {
-      const shortage = () => [pressure.isShortageShared(ms), pressure.isShortageSevere(ms)];
-      answer(0, ms);
-      expect(shortage()).toEqual([false, false]);
-      pressure.recordAnnouncement('b', 2, ms);
-      expect(shortage()).toEqual(state);
-    },
-  );
+    [700, 'starved', 'starved'],
+    [4_900, 'swamped', 'swamped'],
+    [5_000, 'swamped', 'severe'],
+  ])('whose answers take %i ms has the level %s, and beside a swamped member %s', (ms, alone, beside) => {
+    answer(0, ms);
+    expect(pressure.level(ms)).toBe(PressureLevel[alone]);
+    memberDelays.record('b', 2, ms);
+    expect(pressure.level(ms)).toBe(PressureLevel[beside]);
+  });
 
   it('has a severe shortage for a minute after its input was last overdue', () => {
     answer(0, 5_000);
@@ -152,31 +157,31 @@ describe('a starved node', () => {
     const severeAt = [];
     for (let now = 6_000; now <= 70_000; now += 1_000) {
       answer(now - 1_000, now);
-      pressure.recordAnnouncement('b', 2, now);
-      if (pressure.isShortageSevere(now)) severeAt.push(now);
+      memberDelays.record('b', 2, now);
+      if (pressure.level(now) === PressureLevel.severe) severeAt.push(now);
     }
-    expect([severeAt.length, severeAt.at(-1), pressure.isShortageShared(70_000)]).toEqual([59, 64_000, true]);
+    expect([severeAt.length, severeAt.at(-1), pressure.level(70_000)]).toEqual([59, 64_000, PressureLevel.swamped]);
   });
 
   it('excuses nothing of a member whose process has ended, until that member announces itself again', () => {
     answer(0, 4_000);
-    pressure.recordEnd('a', 4_000);
+    memberDelays.recordEnd('a', 4_000);
     expect([stateAt(4_000).excusedMs, stateAt(4_000, 'b').excusedMs]).toEqual([0, 8_000]);
-    pressure.recordAnnouncement('a', 0, 4_000);
+    memberDelays.record('a', 0, 4_000);
     expect(stateAt(4_000).excusedMs).toBe(8_000);
   });
 
   it('ignores a member that others have overtaken', () => {
     answer(9_990, 10_000);
-    pressure.recordTimeout('a', 0);
+    ownDelay.recordTimeout('a', 0);
     answer(0, 10_000);
     expect(stateAt(10_000)).toEqual({ ...HEALTHY, retryMs: 200 });
   });
 
   it('backs off until a frame from after the timeout is answered', () => {
     readUntil(700);
-    pressure.recordTimeout('a', 100);
-    pressure.recordAnswer(50, 650, 700);
+    ownDelay.recordTimeout('a', 100);
+    ownDelay.recordAnswer(50, 650, 700);
     expect(stateAt(700).retryMs).toBe(1_000);
     answer(700, 710);
     expect(stateAt(710).retryMs).toBe(200);
@@ -184,8 +189,8 @@ describe('a starved node', () => {
 
   it('stops excusing silence when it hears nobody', () => {
     answer(0, 4_000);
-    pressure.recordTimeout('a', 4_000);
-    pressure.woke(50, 8_000);
+    ownDelay.recordTimeout('a', 4_000);
+    ownDelay.woke(50, 0, 8_000);
     expect([8_000, 18_000].map(now => stateAt(now).excusedMs)).toEqual([4_000, 0]);
     expect(stateAt(8_000).retryMs).toBe(200);
   });
@@ -194,14 +199,14 @@ describe('a starved node', () => {
     answer(0, 1_000);
     wake(20, 0);
     expect(stateAt(1_000).retryMs).toBe(2_000);
-    pressure.woke(0, 5_000);
+    ownDelay.woke(0, 0, 5_000);
     expect(stateAt(5_000).retryMs).toBe(0);
     expect([stateAt(60_000), stateAt(61_000)]).toEqual([{ ...HEALTHY, isCalm: false }, HEALTHY]);
   });
 });
 
 describe("a member's announcement", () => {
-  beforeEach(() => pressure.recordAnnouncement('a', 3, 0));
+  beforeEach(() => memberDelays.record('a', 3, 0));
 
   it('concerns only that member, and expires', () => {
     expect(stateAt(19_000)).toEqual({ retryMs: 3_000, excusedMs: 3_000, isCalm: false });
@@ -213,12 +218,12 @@ describe("a member's announcement", () => {
   });
 
   it('ends with the next one, also for frames that left before it', () => {
-    pressure.recordAnnouncement('a', 0, 1);
+    memberDelays.record('a', 0, 1);
     expect(stateAt(0)).toEqual({ ...HEALTHY, isCalm: false });
   });
 
   it('postpones a verdict, which is reviewed each second', () => {
-    expect([0, 5_000, 7_500, 9_000].map(now => pressure.postpone(5_000, now, 'a'))).toEqual([
+    expect([0, 5_000, 7_500, 9_000].map(now => pressure.reviewAt('a', 5_000, now))).toEqual([
       5_000, 6_000, 8_000, 8_000,
     ]);
   });

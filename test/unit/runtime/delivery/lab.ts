@@ -1,4 +1,4 @@
-import { Pressure } from '../../../../lib/engine/context/pressure.js';
+import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
 import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
 import { Delivery } from '../../../../lib/runtime/lifecycle/events/delivery.js';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
@@ -227,7 +227,7 @@ class CountingMeter {
 /** One node's real delivery on a scripted engine, so that a test decides what arrives, and when. */
 export class Lab extends Clock {
   canRelay = false;
-  readonly pressure = new Pressure();
+  readonly pressure = new EngineContext({ id: 'self' }).pressure;
   readonly handlers = new Map();
   readonly members = new Map();
   readonly self = new Member(this, `${'e'.repeat(16)}67777968${'e'.repeat(8)}`);
