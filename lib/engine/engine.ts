@@ -416,6 +416,7 @@ export class GwyhEngine {
       sessions: sessions.size,
       timers: this.context.timers.size,
       unicastQueueBytes: this.unicast.queuedBytes,
+      cpuPressure: this.context.pressure.level(this.now),
       ...connectionSetup.metrics,
       ...this.context.overload.metrics(this.now),
       ...peers.metrics,

@@ -78,3 +78,13 @@ it('a shortage of six seconds raises no missed', async () => {
   await run(10);
   expect(missed.flat()).toEqual([]);
 });
+
+it('the gauge cpuPressure rises in a shortage, and falls afterwards', async () => {
+  const { cluster, run } = await startQuotaFleet({ replicas: 4 });
+  const levels = () => cluster.nodes.map(node => node.metrics().cpuPressure);
+  expect(levels()).toEqual([0, 0, 0, 0]);
+  await run(20, 0.15, 2);
+  expect(levels()).toEqual([4, 4, 0, 0]);
+  await run(40);
+  expect(levels()).toEqual([0, 0, 0, 0]);
+});

@@ -84,6 +84,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} cannot reload its key file.'
+      - alert: GwyhShortOfCpu
+        # A start on a busy machine also raises the level, but not for minutes. Near its limit, an instance catches up now and then.
+        expr: max_over_time(gwyh_cpu_pressure[2m]) >= 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} reads its messages seconds late, because it is short of CPU.'
       - alert: GwyhServiceFailing
         # As its callers count them, so that timeouts and lost members are included.
         expr: |

@@ -36,6 +36,17 @@ tests:
           - { labels: '{alertname="GwyhServiceFailing"}', value: 1 }
           - { labels: '{alertname="GwyhRequestsUnserved"}', value: 1 }
           - { labels: '{alertname="GwyhMemberAvoided"}', value: 1 }
+  # "a" is behind at every other scrape. "b" is behind only while it starts, and "c" only has late timers.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_cpu_pressure{instance="a"}', values: '3 2 3 2 4 2 3 2 3 2 3' }
+      - { series: 'gwyh_cpu_pressure{instance="b"}', values: '4 3 0+0x8' }
+      - { series: 'gwyh_cpu_pressure{instance="c"}', values: '2+0x10' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="GwyhShortOfCpu",instance="a"}', value: 1 }
   # The listener of "a" is gone for good. That of "b" restarts within two minutes.
   - interval: 1m
     input_series:

@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
 import { registerGwyhMetrics } from '../../../lib/metrics/prometheus.js';
+import { announceDelay } from '../../support/nodes/announce-delay.js';
 import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
@@ -208,6 +209,13 @@ const FAULTS = [
       const poll = () => network.run(1_000).then(() => web.node.metrics().keyFileInvalid);
       await vi.waitUntil(poll, { timeout: 100_000, interval: 5 });
     },
+  },
+  {
+    alert: 'GwyhShortOfCpu',
+    fault: 'late answers',
+    metric: 'gwyh_cpu_pressure',
+    to: 3,
+    cause: ({ web }) => announceDelay(web.node, 8),
   },
   {
     alert: 'GwyhServiceFailing',
