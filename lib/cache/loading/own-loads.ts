@@ -1,5 +1,6 @@
 import { maxLoads } from '../base/cache-options.js';
 import { type Moment, momentOf } from '../base/moment.js';
+import type { Race } from '../base/race.js';
 import { isAbortError } from './abort-error.js';
 import { keyTag } from '../entries/dependencies.js';
 import type { EntryStore } from '../entries/entry-store.js';
@@ -8,7 +9,7 @@ import { Load, loadAlone, type LoadParts } from './load.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { Reader } from './reader.js';
-import { needsOwnValue, type Scope } from '../writing/scope.js';
+import { isChanging, lostRaceOf, needsOwnValue, type Scope } from '../writing/scope.js';
 import type { Transaction } from '../writing/transaction.js';
 
 interface Running {
@@ -17,22 +18,38 @@ interface Running {
   readonly start: Moment;
 }
 
+/** The loads of one owner. */
+interface Owned {
+  readonly running: Map<string, Running>;
+  /** By slot. Only a lost race keeps its values here. */
+  readonly values: Map<string, Entry>;
+}
+
+/** Whose load it is, and what becomes of its value. */
+interface Owner {
+  /** Undefined once the owner has ended. */
+  readonly owned: Owned | undefined;
+  onValue(outcome: LoadOutcome): void;
+}
+
 /**
- * The loads of a transaction, and a handler's loads of what it has invalidated. Only readers of the same owner share one:
- * it may see rows that are not committed, and a load from outside may be waiting for the owner's connection.
+ * The loads of a transaction or a lost race, and a handler's loads of what it has invalidated. Only readers of the same owner
+ * share one: it may see rows that are not committed, and a load from outside may be waiting for the owner's connection.
  * A handler keeps no value after its load, because it may commit or roll back unseen.
  */
 export class OwnLoads {
-  private readonly byAttempt = new WeakMap<object, Map<string, Running>>();
+  private readonly byOwner = new WeakMap<object, Owned>();
 
   constructor(
     private readonly parts: LoadParts,
     private readonly entries: EntryStore,
   ) {}
 
-  /** The value that the scope's transaction has loaded, unless it has been invalidated since. */
-  find({ id, tags }: Read, scope: Scope): Entry | undefined {
-    const entry = this.entries.unlessHidden(scope.transaction?.pendingFor(this.entries)?.get(id));
+  /** The value that the scope's transaction or lost race has loaded, unless it has been invalidated since. */
+  find(read: Read, scope: Scope): Entry | undefined {
+    if (scope.transaction === undefined) return this.findInLostRace(read, scope);
+    const { id, tags } = read;
+    const entry = this.entries.unlessHidden(scope.transaction.pendingFor(this.entries)?.get(id));
     return entry === undefined || needsOwnValue(scope, id, tags.concat(entry.tags)) ? undefined : entry;
   }
 
@@ -40,17 +57,30 @@ export class OwnLoads {
   load(reader: Reader, tags: readonly string[]): Promise<LoadOutcome> {
     const { read, scope } = reader;
     if (needsOwnValue(scope, read.id, tags)) return loadAlone(this.parts, read, scope, 'writer');
-    const running = this.findRunning(reader);
-    return running === undefined ? this.start(reader) : this.join(running, reader);
+    return this.joinOrStart(reader, () => this.writerOf(reader));
   }
 
-  private findRunning({ read, scope }: Reader): Running | undefined {
-    const running = this.loadsOf(scope)?.get(read.id);
+  loadInLostRace(reader: Reader, race: Race): Promise<LoadOutcome> {
+    return this.joinOrStart(reader, () => ({
+      owned: this.ownedBy(race.owner),
+      onValue: outcome => this.keepInLostRace(race, reader, outcome),
+    }));
+  }
+
+  /** @param ownerNow is asked again after a wait, in which a transaction or handler may have begun another attempt. */
+  private joinOrStart(reader: Reader, ownerNow: () => Owner): Promise<LoadOutcome> {
+    const owner = ownerNow();
+    const running = this.findRunning(reader.read, owner);
+    return running === undefined ? this.start(reader, owner) : this.join(running, reader, ownerNow);
+  }
+
+  private findRunning({ id }: Read, { owned }: Owner): Running | undefined {
+    const running = owned?.running.get(id);
     if (running?.load.outcome === undefined || running.load.hasTimedOut) return undefined;
     return this.isOvertaken(running, running.load.read.tags) ? undefined : running;
   }
 
-  private async join(running: Running, reader: Reader): Promise<LoadOutcome> {
+  private async join(running: Running, reader: Reader, ownerNow: () => Owner): Promise<LoadOutcome> {
     const { read, scope } = reader;
     const { client, recent } = this.parts;
     await client.whenInputHandled();
@@ -62,7 +92,7 @@ export class OwnLoads {
     const isAborted = outcome.kind === 'error' && isAbortError(outcome.value);
     // Only the end of a load shows all its tags.
     const wasInvalid = followsInvalidation && this.isOvertaken(running, outcome.tags);
-    return isUnshared || isAborted || wasInvalid ? this.start(reader) : outcome;
+    return isUnshared || isAborted || wasInvalid ? this.start(reader, ownerNow()) : outcome;
   }
 
   private isOvertaken({ load, start }: Running, tags: readonly string[]): boolean {
@@ -71,28 +101,54 @@ export class OwnLoads {
   }
 
   /** Runs the reader's own loader. */
-  start({ read, scope }: Reader): Promise<LoadOutcome> {
-    const { transaction } = scope;
-    const loads = this.loadsOf(scope);
-    const load = new Load(this.parts, read, scope, transaction === undefined ? 'private' : undefined);
+  start(reader: Reader, { owned, onValue } = this.writerOf(reader)): Promise<LoadOutcome> {
+    const { read, scope } = reader;
+    const loads = owned?.running;
+    const load = new Load(this.parts, read, scope, scope.transaction === undefined ? 'private' : undefined);
     const running = { load, start: momentOf(this.parts.node.clock) };
     if (loads !== undefined && loads.size < maxLoads(this.entries.settings)) loads.set(read.id, running);
     return load.start({
-      onValue: outcome =>
-        transaction === undefined
-          ? this.parts.client.uncached.recordUnstored('writer', read)
-          : this.storeAtCommit(transaction, read, outcome),
+      onValue,
       onEnd: () => {
         if (loads?.get(read.id) === running) loads.delete(read.id);
       },
     });
   }
 
-  private loadsOf({ transaction, handlerChanges }: Scope): Map<string, Running> | undefined {
-    const attempt = (transaction ?? handlerChanges)?.attempt;
-    if (attempt === undefined) return undefined;
-    if (!this.byAttempt.has(attempt)) this.byAttempt.set(attempt, new Map());
-    return this.byAttempt.get(attempt);
+  /** The reader's transaction, or else its handler. */
+  private writerOf({ read, scope: { transaction, handlerChanges } }: Reader): Owner {
+    return {
+      owned: this.ownedBy((transaction ?? handlerChanges)?.attempt),
+      onValue: outcome =>
+        transaction === undefined
+          ? this.parts.client.uncached.recordUnstored('writer', read)
+          : this.storeAtCommit(transaction, read, outcome),
+    };
+  }
+
+  private ownedBy(key: object | undefined): Owned | undefined {
+    if (key === undefined) return undefined;
+    if (!this.byOwner.has(key)) this.byOwner.set(key, { running: new Map(), values: new Map() });
+    return this.byOwner.get(key);
+  }
+
+  private findInLostRace({ id, slot, tags }: Read, scope: Scope): Entry | undefined {
+    const { entries } = this;
+    const entry = entries.unlessHidden(this.ownedBy(lostRaceOf(scope)?.owner)?.values.get(slot));
+    if (entry === undefined || isChanging(scope, id, tags.concat(entry.tags))) return undefined;
+    return entries.isFresh(entry) && entries.isStillValid(id, entry) ? entry : undefined;
+  }
+
+  /** Keeps the value for the loader's later reads, which would otherwise have been hits. */
+  private keepInLostRace(race: Race, { read, scope }: Reader, outcome: LoadOutcome): void {
+    const values = this.ownedBy(race.owner)?.values;
+    const isKept = values !== undefined && outcome.value !== undefined && !isChanging(scope, read.id, outcome.tags);
+    if (!isKept) return this.parts.client.uncached.recordUnstored('duplicate', read);
+    const entry = this.entries.createEntry(read, { ...outcome, isPrivate: false });
+    if (entry === undefined) return;
+    if (values.size >= maxLoads(this.entries.settings)) values.clear();
+    values.set(read.slot, { ...entry, isPrivate: true });
+    this.parts.client.uncached.recordUnstored('duplicate', read);
   }
 
   private storeAtCommit(transaction: Transaction, read: Read, outcome: LoadOutcome): void {

@@ -16,7 +16,7 @@ import type { Read } from '../entries/read.js';
 import type { OwnLoads } from './own-loads.js';
 import type { Reader } from './reader.js';
 import { RefreshPauses } from './refresh-pauses.js';
-import { hasLostRace, isChanging, type Scope } from '../writing/scope.js';
+import { isChanging, lostRaceOf, type Scope } from '../writing/scope.js';
 
 interface Row {
   readonly load: Load;
@@ -60,14 +60,12 @@ export class SharedLoads {
 
   /** Runs the reader's own loader at once. Its value is stored if it would have started a load anyway. */
   loadOwn(read: Read, scope: Scope): Promise<LoadOutcome> {
-    if (this.findRunning(read.id) === undefined && this.limit.allows(read)) return this.startLoad(read, scope);
-    return loadAlone(this.parts, read, scope, 'duplicate');
+    return this.mayStart(read, scope) ? this.startLoad(read, scope) : loadAlone(this.parts, read, scope, 'duplicate');
   }
 
   /** Loads in the background, unless a load is running or has just failed. */
   refresh(stale: Entry, read: Read, scope: Scope): void {
-    if (hasLostRace(scope)) return;
-    if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read)) return;
+    if (!this.mayStart(read, scope) || this.pauses.isPaused(stale)) return;
     // The caller does not wait. After a fetch, its loader could read what an unfollowed transaction has written since.
     const loading = this.entries.settings.commitLagMs > 0 ? this.startLoad(read, scope) : this.start(read, scope);
     void loading.then(({ kind, value }) => {
@@ -121,12 +119,11 @@ export class SharedLoads {
 
   /** If the key has too many invalidated loads running, its readers wait, and then share one load. */
   private startInTurn(reader: Reader): Promise<LoadOutcome> {
-    const { read, scope } = reader;
-    const waiting = this.limit.wait(read);
-    if (waiting === undefined) return this.start(read, scope);
+    const waiting = this.limit.wait(reader.read);
+    if (waiting === undefined) return this.startFor(reader);
     return waiting.then(() => {
       if (reader.timeout !== undefined) return reader.timeout;
-      return this.findRunning(read.id) ? this.loadNext(reader) : this.start(read, scope);
+      return this.findRunning(reader.read.id) ? this.loadNext(reader) : this.startFor(reader);
     });
   }
 
@@ -144,7 +141,7 @@ export class SharedLoads {
   /** The load that a reader may join. */
   private findRunning(id: string): Load | undefined {
     const load = this.rows.get(id)?.load;
-    if (load?.outcome === undefined || load.hasTimedOut || hasLostRace(load.scope)) return undefined;
+    if (load?.outcome === undefined || load.hasTimedOut || load.isInLostRace) return undefined;
     const { maxLoadMs } = this.entries.settings;
     if (performance.now() < load.startedAt + maxLoadMs) return load;
     this.parts.client.warn(
@@ -155,12 +152,21 @@ export class SharedLoads {
     return undefined;
   }
 
+  /** Whether a load that others share may start at once. */
+  private mayStart(read: Read, scope: Scope): boolean {
+    return lostRaceOf(scope) === undefined && this.findRunning(read.id) === undefined && this.limit.allows(read);
+  }
+
+  private startFor(reader: Reader): Promise<LoadOutcome> {
+    const race = lostRaceOf(reader.scope);
+    return race === undefined ? this.start(reader.read, reader.scope) : this.ownLoads.loadInLostRace(reader, race);
+  }
+
   private start(read: Read, scope: Scope): Promise<LoadOutcome> {
     return this.startLoad(read, scope, read.settings.distribute ? this.createFetch(read, scope) : undefined);
   }
 
   private startLoad(read: Read, scope: Scope, fetch?: Fetch): Promise<LoadOutcome> {
-    if (hasLostRace(scope)) return loadAlone(this.parts, read, scope, 'duplicate');
     const { id, tags } = read;
     const previous = this.rows.peek(id);
     // The table watches only the tags of the newest load.
@@ -174,8 +180,8 @@ export class SharedLoads {
   }
 
   private store(row: Row, outcome: LoadOutcome): void {
-    const { read, scope, invalidatedTag } = row.load;
-    if (hasLostRace(scope)) return this.entries.discard('duplicate', read);
+    const { read, isInLostRace, invalidatedTag } = row.load;
+    if (isInLostRace) return this.entries.discard('duplicate', read);
     if (!this.isCurrent(row)) return this.entries.discard('overtaken', read);
     // A stale entry is older than this value, whether or not the value is stored.
     this.entries.table.delete(read.slot);

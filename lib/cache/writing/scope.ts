@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { HandlerEnclosure, HandlerEnding } from '../../runtime/base/handler-enclosure.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import { nextSequence } from '../base/moment.js';
+import type { Race, RacingLoader } from '../base/race.js';
 import type { BusClient } from '../bus/bus-client.js';
 import type { WriteChanges } from './change-set.js';
 import type { Dependencies } from '../entries/dependencies.js';
@@ -20,13 +21,8 @@ export interface Scope {
   readonly handlerChanges?: HandlerChanges;
   /** What the innermost loader has read. */
   readonly dependencies: Dependencies | undefined;
-  /** The races of the enclosing loaders. */
-  readonly races?: readonly Race[];
-}
-
-/** A loader that runs beside another replica's. */
-export interface Race {
-  state: 'open' | 'won' | 'lost';
+  /** The enclosing loaders that are part of a race, outermost first. */
+  readonly racing?: readonly RacingLoader[];
 }
 
 export const NO_SCOPE: Scope = { writes: [], transaction: undefined, dependencies: undefined };
@@ -44,6 +40,8 @@ export function currentScope(node: GwyhNode): Scope {
   const context = storage.getStore();
   let scope = context?.scopes?.get(node.id) ?? NO_SCOPE;
   if (scope.isOrmCode && scope.transaction?.running === undefined) scope = { ...scope, transaction: undefined };
+  // A timer or socket keeps the scope of the loader that has created it, but is no part of its race afterwards.
+  if (scope.racing !== undefined) scope = { ...scope, racing: scope.racing.filter(({ isRunning }) => isRunning) };
   const handlerChanges = context?.handler?.findChanges(node);
   return handlerChanges === undefined ? scope : { ...scope, handlerChanges };
 }
@@ -68,15 +66,15 @@ export function needsOwnValue(scope: Scope, id: string, tags: readonly string[])
   return scope.writes.some(write => write.covers(id, tags));
 }
 
-export function withRace(scope: Scope, race: Race): Scope {
-  // Loaders that keep starting each other must not form a chain.
-  const outer = scope.races?.filter(({ state }) => state !== 'won') ?? [];
-  return { ...scope, races: [...outer, race] };
+/** The races that a loader is part of if it is called in this scope. */
+export function racesOf({ racing }: Scope): Race[] {
+  if (racing === undefined) return [];
+  return [...new Set(racing.map(({ race }) => race))].filter(({ state }) => state !== 'won');
 }
 
-/** Whether an enclosing loader's caller has gone on without it. Its connection may serve another request by now. */
-export function hasLostRace({ races }: Scope): boolean {
-  return races?.some(({ state }) => state === 'lost') === true;
+/** The innermost race that an enclosing loader has lost. A read that began during that loader is part of it to its end. */
+export function lostRaceOf({ racing }: Scope): Race | undefined {
+  return racing?.findLast(({ race }) => race.state === 'lost')?.race;
 }
 
 export function runningHandler(): HandlerCall | undefined {

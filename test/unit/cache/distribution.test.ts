@@ -92,6 +92,66 @@ describe('a nested load of a loader that races', () => {
   });
 });
 
+/** Runs `work` in the loader after the loss, and returns its result. `readRow()` gives the number of its load. */
+async function afterLoss(work, options = {}) {
+  const { cluster, cache, race } = await startRace();
+  let loads = 0;
+  const readRow = () => cache.wrap('row', () => cluster.sleep(10).then(() => ++loads), options);
+  let working;
+  await race(() => (working = cluster.sleep(2_000).then(() => work({ cluster, cache, readRow }))));
+  return { cluster, cache, readRow, result: await cluster.outcome(working) };
+}
+
+describe('a loader that has lost its race', () => {
+  it('shares one load among its concurrent and later reads of a key, and stores nothing', async () => {
+    const { cluster, readRow, result } = await afterLoss(async ({ readRow }) => [
+      ...(await Promise.all([readRow(), readRow()])),
+      await readRow(),
+    ]);
+    expect(result).toEqual([1, 1, 1]);
+    expect(await cluster.outcome(readRow())).toBe(2);
+  });
+
+  it.each([
+    ['an invalidation', ({ cache }) => cache.invalidate('row')],
+    ['the invalidation of a tag', ({ cache }) => cache.invalidateTag('rows')],
+    ['clear()', ({ cache }) => cache.clear()],
+    ['the TTL', ({ cluster }) => cluster.sleep(1_000)],
+  ])('loads a key again after %s', async (_, expire) => {
+    const work = async parts => [await parts.readRow(), await expire(parts).then(parts.readRow), await parts.readRow()];
+    const { result } = await afterLoss(work, { ttlMs: 1_000, tags: ['rows'] });
+    expect(result).toEqual([1, 2, 2]);
+  });
+
+  it('gives no other reader a value that it keeps', async () => {
+    const { cluster, cache, race } = await startRace();
+    const readAndGoOn = () => cache.wrap('row', () => 'foreign').then(() => cluster.sleep(5_000));
+    await race(() => cluster.sleep(2_000).then(readAndGoOn));
+    await cluster.pass(2_000);
+    expect(await cluster.outcome(cache.wrap('row', () => 'right'))).toBe('right');
+  });
+
+  it.each([
+    ['returned', () => 'own'],
+    ['thrown', () => Promise.reject('released')],
+  ])('does not keep its timer from caching once it has %s', async (_, end) => {
+    const { cluster, cache } = await afterLoss(({ cluster, readRow }) => {
+      void cluster.sleep(1_000).then(readRow);
+      return end();
+    });
+    await cluster.pass(2_000);
+    expect(cache.has('row')).toBe(true);
+  });
+
+  it('stores nothing through a nested loader that outlives it', async () => {
+    const { cluster, cache, readRow } = await afterLoss(({ cluster, cache, readRow }) => {
+      void cache.wrap('list', () => cluster.sleep(1_000).then(readRow));
+    });
+    await cluster.pass(2_000);
+    expect([cache.has('list'), await cluster.outcome(readRow())]).toEqual([false, 2]);
+  });
+});
+
 it('an inner entry that is too old to share is still a hit', async () => {
   const { cluster, caches } = await startFleet();
   const [cache] = caches;
