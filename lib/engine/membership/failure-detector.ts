@@ -47,7 +47,8 @@ export const SUSPICION_WINDOW_MS = 30_000;
 
 /** The detection time, ms: the base suspicion timeout, from which the other detection timeouts derive. */
 export function detectionMs({ intervalMs, missed }: HeartbeatOptions): number {
-  return intervalMs * missed;
+  // `missed` may be a fraction.
+  return Math.round(intervalMs * missed);
 }
 
 /** Consecutive unanswered heartbeats needed to rule out random loss at this answer rate. */

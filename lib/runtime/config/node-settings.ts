@@ -158,7 +158,9 @@ function resolveHeartbeat(options: GwyhNodeOptionsInput, environment: Environmen
     const fix = `"${conflict}" also sets the detection time. Set only one of them.`;
     throw new GwyhOptionsError(sourceOf('detectionTimeMs')!, detectionTimeMs, fix);
   }
-  return { intervalMs: detectionTimeMs / missed, missed };
+  // Only an unanswered heartbeat reveals a restarted seed, so a long detection time must not make heartbeats rarer.
+  const cappedMs = Math.min(detectionTimeMs / missed, intervalMs);
+  return { intervalMs: cappedMs, missed: detectionTimeMs / cappedMs };
 }
 
 function resolveRepairCache(

@@ -92,7 +92,7 @@ export class StatusService {
       settings: {
         strategy: settings.strategy,
         subscriptions: settings.subscriptions,
-        detectionTimeMs: heartbeat.intervalMs * heartbeat.missed,
+        detectionTimeMs: Math.round(heartbeat.intervalMs * heartbeat.missed),
         maxMessageBytes: settings.maxMessageBytes,
         maxDatagramBytes: maxDatagramBytes(settings, this.socket),
         timeLockMs: settings.timeLockMs,

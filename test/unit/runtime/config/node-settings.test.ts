@@ -147,9 +147,13 @@ describe('the detection time', () => {
     [300, 150],
     [3_000, 1_500],
     [1_001, 500.5],
-    [600_000, 300_000],
   ])('of %d ms is short for two heartbeats, one each half of it', (detectionTimeMs, intervalMs) => {
     expect(resolve({ detectionTimeMs }).heartbeat).toEqual({ intervalMs, missed: 2 });
+  });
+
+  it.each([3_001, 10_000, 600_000])('of %d ms keeps the default interval between heartbeats', detectionTimeMs => {
+    const { intervalMs, missed } = resolve({ detectionTimeMs }).heartbeat;
+    expect([intervalMs, intervalMs * missed]).toEqual([1_500, expect.closeTo(detectionTimeMs)]);
   });
 
   it('is three seconds unless it is given', () => {
