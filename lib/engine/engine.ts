@@ -159,7 +159,7 @@ export class GwyhEngine {
     this.coordinator.unicast.probe(id, now);
   }
 
-  /** An ICMP error says that nothing listens at the endpoint. It may be forged, so by itself it only steers requests away. */
+  /** An ICMP error says that nothing listens at the endpoint. It may be forged, so it only steers requests away, and ends a swamped member's extra time. */
   portClosed(now: number, endpoint: Endpoint): void {
     this.now = now;
     this.coordinator.unicast.portClosed(endpoint, now);

@@ -84,7 +84,7 @@ it('the gauge cpuPressure rises in a shortage, and falls afterwards', async () =
   const levels = () => cluster.nodes.map(node => node.metrics().cpuPressure);
   expect(levels()).toEqual([0, 0, 0, 0]);
   await run(20, 0.15, 2);
-  expect(levels()).toEqual([4, 4, 0, 0]);
+  expect(levels()).toEqual([3, 3, 0, 0]);
   await run(40);
   expect(levels()).toEqual([0, 0, 0, 0]);
 });

@@ -159,14 +159,36 @@ it.each([
   },
 );
 
-it('a member that announces a delay is excused again after a false report of a closed port', async () => {
+it.each([{ hasAnswered: true }, { hasAnswered: false }])(
+  'after a false report of a closed port, a member that announces a delay is excused once it has answered: %j',
+  async ({ hasAnswered }) => {
+    const cluster = new NodeCluster(1);
+    const [first, , , slow] = await cluster.add(4);
+    announceDelay(slow, 30);
+    await cluster.pass(3_000);
+    for (const each of cluster.instances.slice(0, 3)) each.reportClosedPort(cluster.instances[3].endpoint);
+    if (hasAnswered) await cluster.pass(1_000);
+    cluster.instances[3].stall();
+    await cluster.pass(12_000);
+    expect(first.members().some(({ id }) => id === slow.id)).toBe(hasAnswered);
+  },
+);
+
+it.each([
+  { swamped: 'member', isChecked: true },
+  { swamped: 'caller', isChecked: false },
+])('the port of a silent member is checked unless the caller is swamped: %j', async ({ swamped, isChecked }) => {
   const cluster = new NodeCluster(1);
-  const [first, , , slow] = await cluster.add(4);
-  announceDelay(slow, 30);
+  const caller = cluster.createInstance({});
+  let checks = 0;
+  const { bind } = caller.network;
+  caller.network.bind = async (...args) => Object.assign(await bind(...args), { checkPort: () => checks++ });
+  await caller.node.start();
+  const [member] = await cluster.add(1, node => node.serve('echo', ({ payload }) => payload));
+  await cluster.outcome(caller.node.request('echo', bytes()));
+  announceDelay(swamped === 'member' ? member : caller.node, 2);
   await cluster.pass(3_000);
-  for (const each of cluster.instances.slice(0, 3)) each.reportClosedPort(cluster.instances[3].endpoint);
-  await cluster.pass(1_000);
-  cluster.instances[3].stall();
-  await cluster.pass(12_000);
-  expect(first.members().map(({ id }) => id)).toContain(slow.id);
+  cluster.instances[1].crash();
+  await cluster.pass(2_500);
+  expect(checks > 0).toBe(isChecked);
 });

@@ -19,16 +19,20 @@ export class Race {
   }
 }
 
+/** A loader can throw while its other branches still run, as in `Promise.all()`. They get this long to end, ms. */
+const BRANCHES_MS = 60_000;
+
 /** One call of a loader that races, or of a nested one, which may use the same connection and may end later. */
 export class RacingLoader {
-  isRunning = true;
+  /** Until when code that it has started counts as part of it, on the node's clock. */
+  runsUntil = Infinity;
 
   constructor(readonly race: Race) {
     race.loaderStarted();
   }
 
-  end(): void {
-    this.isRunning = false;
+  end(how: 'returned' | 'threw', now: number): void {
+    this.runsUntil = how === 'returned' ? -Infinity : now + BRANCHES_MS;
     this.race.loaderEnded();
   }
 }

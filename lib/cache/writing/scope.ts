@@ -22,7 +22,7 @@ export interface Scope {
   /** What the innermost loader has read. */
   readonly dependencies: Dependencies | undefined;
   /** The enclosing loaders that are part of a race, outermost first. */
-  readonly racing?: readonly RacingLoader[];
+  readonly racing?: readonly RacingLoader[] | undefined;
 }
 
 export const NO_SCOPE: Scope = { writes: [], transaction: undefined, dependencies: undefined };
@@ -41,7 +41,7 @@ export function currentScope(node: GwyhNode): Scope {
   let scope = context?.scopes?.get(node.id) ?? NO_SCOPE;
   if (scope.isOrmCode && scope.transaction?.running === undefined) scope = { ...scope, transaction: undefined };
   // A timer or socket keeps the scope of the loader that has created it, but is no part of its race afterwards.
-  if (scope.racing !== undefined) scope = { ...scope, racing: scope.racing.filter(({ isRunning }) => isRunning) };
+  if (scope.racing !== undefined) scope = withoutEndedLoaders(scope, node.clock.now());
   const handlerChanges = context?.handler?.findChanges(node);
   return handlerChanges === undefined ? scope : { ...scope, handlerChanges };
 }
@@ -64,6 +64,10 @@ export function isChanging(
 export function needsOwnValue(scope: Scope, id: string, tags: readonly string[]): boolean {
   if (scope.transaction !== undefined) return isChanging(scope, id, tags);
   return scope.writes.some(write => write.covers(id, tags));
+}
+
+function withoutEndedLoaders(scope: Scope, now: number): Scope {
+  return { ...scope, racing: scope.racing?.filter(({ runsUntil }) => now < runsUntil) };
 }
 
 /** The races that a loader is part of if it is called in this scope. */

@@ -132,15 +132,25 @@ describe('a loader that has lost its race', () => {
   });
 
   it.each([
-    ['returned', () => 'own'],
-    ['thrown', () => Promise.reject('released')],
-  ])('does not keep its timer from caching once it has %s', async (_, end) => {
+    { how: 'returned', afterMs: 1_000, isStored: true },
+    { how: 'thrown', afterMs: 59_000, isStored: false },
+    { how: 'thrown', afterMs: 61_000, isStored: true },
+  ])('lets its timer cache once no branch of it can be running: %j', async ({ how, afterMs, isStored }) => {
     const { cluster, cache } = await afterLoss(({ cluster, readRow }) => {
-      void cluster.sleep(1_000).then(readRow);
-      return end();
+      void cluster.sleep(afterMs).then(readRow);
+      return how === 'returned' ? 'own' : Promise.reject('released');
     });
-    await cluster.pass(2_000);
-    expect(cache.has('row')).toBe(true);
+    await cluster.pass(afterMs + 1_000);
+    expect(cache.has('row')).toBe(isStored);
+  });
+
+  it('does not keep what it reads in a transaction that has invalidated the key', async () => {
+    const { result } = await afterLoss(async ({ cache, readRow }) => [
+      await readRow(),
+      await cache.transaction(() => cache.invalidate('row').then(readRow)),
+      await readRow(),
+    ]);
+    expect(result).toEqual([1, 2, 3]);
   });
 
   it('stores nothing through a nested loader that outlives it', async () => {

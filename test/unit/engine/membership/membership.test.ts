@@ -533,8 +533,8 @@ describe('a stalled node', () => {
   });
 
   it('does not refute while it is starved', () => {
-    const { pressure } = lab.context;
-    while (!pressure.isStarved) pressure.woke(50, clock);
+    const { ownDelay } = lab.context;
+    while (!ownDelay.isStarved) ownDelay.woke(50, 0, clock);
     membership.woke(clock, LONG_MS, () => true);
     expect([refutations(), newsTo(peer)]).toEqual([0, []]);
   });

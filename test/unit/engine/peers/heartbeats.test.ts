@@ -145,21 +145,21 @@ describe('a heartbeat', () => {
     const peer = lab.meet(1);
     const { pressure } = lab.context;
     receive(peer, 7 << DELAY_SHIFT, 0);
-    expect(pressure.excusedMs(peer.id, 0)).toBe(7_000);
+    expect(pressure.deadline('silence', peer.id, 0, 0)).toBe(7_000);
     answer(peer, 0, 1);
-    expect(pressure.excusedMs(peer.id, 1)).toBe(0);
+    expect(pressure.deadline('silence', peer.id, 0, 1)).toBe(0);
   });
 
   it('that three peers leave unanswered shows a starved node that it is swamped', () => {
-    const { pressure } = lab.context;
-    pressure.recordInput(0);
-    while (!pressure.isStarved) pressure.woke(50, 0);
+    const { ownDelay } = lab.context;
+    ownDelay.recordInput(0);
+    while (!ownDelay.isStarved) ownDelay.woke(50, 0, 0);
     for (const id of [1, 2, 3]) asFeed(lab.meet(id), 1);
     for (let now = 100; now <= 3_000; now += 100) {
-      pressure.recordInput(now);
+      ownDelay.recordInput(now);
       lab.advanceTo(now);
     }
-    expect(pressure.delaySeconds).toBeGreaterThan(1);
+    expect(ownDelay.seconds).toBeGreaterThan(1);
   });
 
   it('does not go to a peer that is no link, once it has answered', () => {

@@ -57,11 +57,11 @@ describe('a connection', () => {
     'takes late probe results for a cut only if no shortage explains the silence: %j',
     ({ delaySeconds, isStarved, state }) => {
       const { lab, connection, member, send } = createConnection();
-      const { pressure } = lab.context;
-      pressure.recordAnnouncement(member.id, delaySeconds, 0);
+      const { ownDelay, memberDelays } = lab.context;
+      memberDelays.record(member.id, delaySeconds, 0);
       send();
       connection.path.fallSilent(true);
-      while (pressure.isStarved !== isStarved) pressure.woke(100, 1_000);
+      while (ownDelay.isStarved !== isStarved) ownDelay.woke(100, 0, 1_000);
       for (const now of [1_500, 3_100]) connection.probedIndirectly(true, now);
       expect(connection.path.state).toBe(state);
     },
