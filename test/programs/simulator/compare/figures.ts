@@ -19,6 +19,7 @@ function growsAtMost(ratio: number, margin: number): Rule['allows'] {
 const RULES = {
   lost: { title: 'lost', allows: growsAtMost(1, 0), countsEverySeed: true },
   lostSilently: { title: 'silently', allows: growsAtMost(1, 0), countsEverySeed: true },
+  lostAtNewService: { title: 'silently, new service', allows: growsAtMost(1, 0), countsEverySeed: true },
   duplicates: { title: 'duplicates', allows: after => after === 0, countsEverySeed: true, isForbidden: true },
   swaps: { title: 'swaps', allows: after => after === 0, countsEverySeed: true, isForbidden: true },
   reruns: { title: 'reruns', allows: growsAtMost(1.25, 1) },

@@ -158,4 +158,58 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     reason: '"verify" misses a stale list that other writes invalidate, as in 0.9.0.',
     plan: { ...CACHE_BASE, cache: { ...CACHE, options: { verify: 1 }, hasMistake: true } },
   },
+  'brief-shortage': {
+    reason: 'A few seconds with almost no CPU on half of the replicas make any kind of message worse.',
+    plan: {
+      cluster: {
+        ...CLUSTER,
+        emitters: 8,
+        listeners: 1,
+        isOneService: true,
+        zones: 2,
+        strategy: 'prefer-remote',
+        idleMs: 3_500,
+      },
+      network: { ...NETWORK, localMs: 1.5, apartMs: 90 },
+      calls: {
+        ...CALLS,
+        kinds: ['cache', 'group', 'plain', 'plain', 'request'],
+        sizes: [78],
+        patterns: 7,
+        count: 361,
+        durationMs: 40_100,
+      },
+      handlers: HANDLERS,
+      cache: { ...CACHE, options: { staleMs: 20_000, distribute: true }, listsOrm: false, rows: 12, loadMs: 8.9 },
+      shortage: { atMs: 3_700, forMs: 6_400, instances: 'every-other', usualQuotaMs: 31, quotaMs: 0.3 },
+    },
+  },
+  'long-turns': {
+    reason: 'Writers hold back an awaited invalidation from a replica with long turns, as in 0.12.0.',
+    plan: {
+      ...CACHE_BASE,
+      cluster: { ...CLUSTER, emitters: 3, listeners: 1 },
+      calls: { ...CACHE_BASE.calls, count: 1, durationMs: 500 },
+      cache: { ...CACHE, listsOrm: false },
+      longTurns: { atMs: 1_000, forMs: 12_000, turnMs: 500, writes: 600 },
+    },
+  },
+  'killed-emitter': {
+    reason: 'A starved emitter is killed before it has told a new listener of its events, as in 0.12.0.',
+    plan: {
+      ...BASE,
+      cluster: { ...CLUSTER, emitters: 2, isOneService: true },
+      calls: { ...CALLS, sizes: [30], count: 900, durationMs: 90_000 },
+      shortage: {
+        atMs: 2_000,
+        forMs: 90_000,
+        instances: 'emitters',
+        usualQuotaMs: 50,
+        quotaMs: 0.32,
+        readsPerTurn: 1,
+        addsAtMs: 10_000,
+        newServiceMs: 20_000,
+      },
+    },
+  },
 };

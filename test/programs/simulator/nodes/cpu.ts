@@ -20,6 +20,8 @@ const RAISED_COSTS: Costs = { turn: 0.5, timer: 0, send: 0.2, receive: 0.2, rece
 /** Decides when the process of each host runs. */
 export interface Cpu {
   readonly costs: Costs;
+  /** How many datagrams a process reads before its timers run again. Default: 32, as in libuv. */
+  readonly readsPerTurn?: number;
   /** Calls `turn` when the process next runs. A process has at most one turn waiting. */
   requestTurn(host: number, turn: () => void): void;
   /** Accounts for work of this many ms, which the process has to finish before its next turn. */
@@ -132,6 +134,7 @@ export class QuotaCpu implements Cpu {
     private readonly network: VirtualNetwork,
     private readonly random: SeededRandom,
     private readonly quotaOf: (host: number) => number,
+    readonly readsPerTurn?: number,
   ) {}
 
   requestTurn(host: number, turn: () => void): void {

@@ -88,7 +88,7 @@ export class EventLoop {
       this.timers.delete(timer);
       timer();
     }
-    for (const read of this.reads.splice(0, DATAGRAMS_PER_TURN)) read();
+    for (const read of this.reads.splice(0, this.cpu.readsPerTurn ?? DATAGRAMS_PER_TURN)) read();
     this.virtual.endOfTurn(() => this.endTurn());
   }
 

@@ -57,6 +57,13 @@ describe('drawPlan()', () => {
     ['staleMs in an outage', ({ cache }) => cache?.outage && cache.options.staleMs],
     ['commitLagMs with late commits', ({ cache }) => cache?.commitMs && cache.options.commitLagMs],
     ['a mistake with transactions', ({ cache }) => cache?.hasMistake && cache.listsOrm],
+    [
+      'reads on a listener with long turns',
+      plan => plan.longTurns?.turnMs >= 500 && plan.cache && hasHealthyNetwork(plan),
+    ],
+    ['a replica that is added in a shortage', ({ shortage }) => shortage?.addsAtMs && !shortage.newServiceMs],
+    ['a kill in a shortage', ({ shortage }) => shortage?.killsAtMs],
+    ['a new service in a shortage', ({ shortage }) => shortage?.newServiceMs],
   ])('draws %s within 200 plans', (_, matches) => {
     expect(PLANS.some(matches)).toBe(true);
   });

@@ -39,7 +39,7 @@ export class Database {
     return { ...Object.fromEntries(known), ...(this.plan.listsOrm && { transactions: [orm] }) };
   }
 
-  /** Reads and writes at random times. `pickUser` gives no application while the drawn one is being replaced. */
+  /** Reads and writes at random times. `pickUser` gives no application while the drawn one is not running. */
   async use(dice: Dice, durationMs: number, pickUser: () => Application | undefined): Promise<void> {
     this.startedAt = this.cluster.now;
     const operations: Promise<void>[] = [];

@@ -1,19 +1,22 @@
 import type { Kind } from '../../nodes/workload.js';
 import { lastReleases } from '../releases.js';
 import { Dice } from './dice.js';
-import type {
-  CachePlan,
-  CallsPlan,
-  ClusterPlan,
-  DeployPlan,
-  FailuresPlan,
-  HandlersPlan,
-  LateJoinPlan,
-  LimitPlan,
-  MixPlan,
-  NetworkPlan,
-  Period,
-  Plan,
+import {
+  type CachePlan,
+  type CallsPlan,
+  type ClusterPlan,
+  type DeployPlan,
+  type FailuresPlan,
+  type HandlersPlan,
+  hasHealthyNetwork,
+  type LateJoinPlan,
+  type LimitPlan,
+  type LongTurnsPlan,
+  type MixPlan,
+  type NetworkPlan,
+  type Period,
+  type Plan,
+  type ShortagePlan,
 } from './plan.js';
 
 /** These bound the CPU time of a run. A message counts as at least `MESSAGE_BYTES`. */
@@ -26,9 +29,25 @@ const MAX_SCRIPTS = 6;
 const MAX_CONFIRMED_LOOP = 20;
 /** The calls go on for this long after a shortage of CPU. */
 const RECOVERY_MS = 30_000;
+/** Long enough for a starved emitter to find a new listener, and to be killed half a minute later. */
+const NEW_SERVICE_SHORTAGE_MS = 90_000;
+/** An instance with long turns reads about 64 datagrams a second, so it would need minutes for more. */
+const MAX_BUSY_BYTES = 1_000_000;
+const MAX_BUSY_INSTANCES = 16;
+/** Seeds a second set of dice, whose rolls leave the base plan alone. It exceeds every scenario's number. */
+const SECOND_SEED = 2_000_240_000;
 
 /** The number and the list of releases decide the plan. Even numbers get a healthy network. */
 export function drawPlan(number: number): Plan {
+  const plan = drawBasePlan(number);
+  const dice = new Dice(SECOND_SEED + number).fork();
+  const { shortage } = plan;
+  if (shortage === undefined) return { ...plan, longTurns: drawLongTurns(dice, plan) };
+  if (dice.chance(0.25)) return withNewService(dice, plan, shortage);
+  return { ...plan, shortage: withMemberChanges(dice, shortage) };
+}
+
+function drawBasePlan(number: number): Plan {
   const dice = new Dice(number);
   const cluster = drawCluster(dice.fork());
   const calls = drawCalls(dice.fork(), cluster);
@@ -82,6 +101,50 @@ function withShortage(dice: Dice, plan: Plan): Plan {
       quotaMs: dice.between(0.3, 2),
     },
   };
+}
+
+function withMemberChanges(dice: Dice, shortage: ShortagePlan): ShortagePlan {
+  const drawTime = (): number => shortage.atMs + dice.below(shortage.forMs);
+  return {
+    ...shortage,
+    ...(dice.chance(0.3) && { addsAtMs: drawTime() }),
+    ...(dice.chance(0.3) && { killsAtMs: drawTime() }),
+  };
+}
+
+/** Independent draws would rarely kill an emitter that is far behind with its input while a listener is new. */
+function withNewService(dice: Dice, plan: Plan, { atMs, usualQuotaMs }: ShortagePlan): Plan {
+  const durationMs = atMs + NEW_SERVICE_SHORTAGE_MS;
+  const count = Math.round((dice.between(8, 12) * durationMs) / 1_000);
+  return {
+    cluster: { ...plan.cluster, emitters: 2, listeners: 2, bystanders: 0, isOneService: true },
+    network: plan.network,
+    calls: { ...plan.calls, kinds: ['plain'], count, durationMs, confirms: false },
+    handlers: plan.handlers,
+    shortage: {
+      atMs,
+      forMs: NEW_SERVICE_SHORTAGE_MS,
+      instances: 'emitters',
+      usualQuotaMs,
+      quotaMs: dice.between(0.28, 0.34),
+      readsPerTurn: 1,
+      addsAtMs: atMs + dice.between(6_000, 12_000),
+      newServiceMs: dice.between(18_000, 25_000),
+    },
+  };
+}
+
+function drawLongTurns(dice: Dice, plan: Plan): LongTurnsPlan | undefined {
+  const { cluster, calls, cache } = plan;
+  const instances = cluster.emitters + cluster.listeners + cluster.bystanders;
+  if (instances > MAX_BUSY_INSTANCES || calls.count * meanOf(calls.sizes) > MAX_BUSY_BYTES) return undefined;
+  if (!dice.chance(cache && hasHealthyNetwork(plan) ? 0.7 : 0.1)) return undefined;
+  const forMs = dice.between(10_000, 20_000);
+  const atMs = dice.between(500, 2_000);
+  const turnMs = dice.between(200, 1_000);
+  // A turn reads 32 datagrams. With more writes than that, every build falls behind.
+  const writesPerTurn = dice.between(18, 25);
+  return { atMs, forMs, turnMs, writes: Math.round((writesPerTurn * forMs) / turnMs) };
 }
 
 function withHealthyNetwork(plan: Plan): Plan {

@@ -8,7 +8,8 @@ import type { Dice } from './dice.js';
 import type { Plan } from './plan.js';
 import { type Payload, Receivers, type SentEvent } from './receivers.js';
 
-const PROMISED_MS = 15_000;
+/** Within this time, a listener handles an event or raises `missed`. */
+export const PROMISED_MS = 15_000;
 
 export interface Call extends Omit<SentEvent, 'senderHost' | 'sequence'> {
   readonly kind: Kind;

@@ -8,6 +8,7 @@ import type { Column, Figures } from '../figures.js';
 import { Links } from '../scenarios/links.js';
 import type { Run } from '../scenarios/measure.js';
 import type { Application, ApplicationService } from './application.js';
+import { BUSY_HOST, BusyListener } from './busy-listener.js';
 import { delaysOf, limitEmitters, limitListeners } from './conditions.js';
 import { Database, FORGOTTEN_KEY } from './database.js';
 import { Dice } from './dice.js';
@@ -15,7 +16,8 @@ import { Fleet } from './fleet.js';
 import { LateJoinNotices } from './late-join-notices.js';
 import { Latecomer } from './latecomer.js';
 import { type Call, Messages } from './messages.js';
-import { isCutOff, isWithin, type Period, type Plan, quotaOf, type Role } from './plan.js';
+import { isCutOff, isWithin, type Plan, type Role } from './plan.js';
+import { Shortage } from './shortage.js';
 
 const DNS_SAMPLE = 3;
 const LATE_CALLS = 5;
@@ -31,6 +33,8 @@ export class PlanTrial {
   private readonly messages: Messages;
   private readonly database: Database | undefined;
   private readonly latecomer: Latecomer | undefined;
+  private readonly shortage: Shortage | undefined;
+  private readonly busyListener: BusyListener | undefined;
   private readonly lateCalls: Call[];
   private readonly notices = new LateJoinNotices();
   private startedAt = Infinity;
@@ -57,11 +61,13 @@ export class PlanTrial {
     this.latecomer = plan.lateJoin && new Latecomer(this.cluster, this.fleet, plan.lateJoin);
     this.lateCalls = Array.from({ length: LATE_CALLS }, () => this.messages.draw(this.dice));
     const { cluster } = this;
-    const { shortage } = plan;
-    if (shortage)
-      cluster.cpu = new QuotaCpu(cluster.network, this.dice.fork(), host =>
-        quotaOf(shortage, host, cluster.now - this.startedAt),
-      );
+    const shortage = plan.shortage && new Shortage(cluster, this.fleet, plan.shortage);
+    if (shortage) {
+      const quotaOf = (host: number): number => shortage.quotaOf(host);
+      cluster.cpu = new QuotaCpu(cluster.network, this.dice.fork(), quotaOf, plan.shortage?.readsPerTurn);
+    }
+    this.shortage = shortage;
+    this.busyListener = plan.longTurns && new BusyListener(cluster, plan, plan.longTurns, this.dice.fork());
   }
 
   run(): Promise<Run> {
@@ -82,6 +88,8 @@ export class PlanTrial {
         this.useDatabase(dice.fork()),
         plan.deploy && fleet.deploy(plan.deploy),
         this.latecomer?.run(),
+        this.shortage?.run(),
+        this.busyListener?.run(() => [...fleet.places.emitter, ...fleet.places.listener.slice(1)]),
       ]);
       let traffic: Figures = {};
       await drain(cluster, this.messages, () => (traffic = { ...meter(), zoneBytes: links.zoneBytes }));
@@ -116,7 +124,8 @@ export class PlanTrial {
   private serviceOf(role: Role, host: number): ApplicationService {
     const { plan, messages } = this;
     const library = this.libraryOf(role, host);
-    const options = { strategy: plan.cluster.strategy };
+    const busyLoop = host === BUSY_HOST ? this.busyListener?.loop : undefined;
+    const options = { strategy: plan.cluster.strategy, ...(busyLoop && { network: busyLoop.network }) };
     if (role === 'bystander')
       return { name: 'mail', library, options, handlers: [{ pattern: 'mail.send', handle() {} }] };
     const listens = role === 'listener' || plan.cluster.isOneService;
@@ -183,7 +192,9 @@ export class PlanTrial {
     const { emitter, listener } = this.fleet.places;
     await this.database?.use(dice, this.plan.calls.durationMs, () => {
       const latecomers = this.latecomer ? [this.latecomer.application] : [];
-      return dice.pick([...emitter, ...listener, ...latecomers]);
+      const added = this.plan.shortage?.addsAtMs ? [this.shortage!.added] : [];
+      const user = dice.pick([...emitter, ...listener, ...latecomers, ...added]);
+      return user?.cache && !user.hasCrashed ? user : undefined;
     });
   }
 
@@ -200,23 +211,22 @@ export class PlanTrial {
     });
   }
 
-  private recoveryMs({ atMs, forMs }: Period): number {
-    return Math.max(0, this.messages.lastLateAt - (this.startedAt + atMs + forMs));
-  }
-
   private figures(traffic: Figures): Figures {
-    const { cluster, database, plan, missed } = this;
+    const { cluster, database, plan, missed, shortage } = this;
     // The traffic of `distribute` can change every column, so a build without it sets no standard.
     if (database?.unknownOptions.includes('distribute')) return {};
+    // The time of the kill depends on the build, and changes all other costs and losses.
+    if (shortage?.newService) return { ...this.messages.receivers.figures(), ...shortage.newService.figures };
     const findings = cluster.warnings.filter(text => text.includes(`"${FORGOTTEN_KEY}"`)).length;
     const notices = this.notices.count(cluster.warnings);
-    const shortages = this.plan.shortage ? cluster.warnings.filter(text => text.includes('short of CPU')).length : 0;
+    const shortages = shortage ? cluster.warnings.filter(text => text.includes('short of CPU')).length : 0;
     const figures = {
       ...this.messages.figures(),
       ...database?.figures,
       ...traffic,
       ...(plan.cache?.hasMistake && { hiddenMistakes: findings === 0 ? 1 : 0 }),
-      ...(plan.shortage && { recoveryMs: this.recoveryMs(plan.shortage) }),
+      ...(shortage && { recoveryMs: Math.max(0, this.messages.lastLateAt - shortage.endsAt) }),
+      ...this.busyListener?.figures,
       missed: missed - notices,
       closeMs: this.fleet.longestCloseMs,
       warnings: cluster.warnings.length - findings - notices - shortages,

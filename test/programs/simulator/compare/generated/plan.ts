@@ -20,6 +20,7 @@ export interface Plan {
   readonly lateJoin?: LateJoinPlan;
   readonly failures?: FailuresPlan;
   readonly shortage?: ShortagePlan;
+  readonly longTurns?: LongTurnsPlan;
 }
 
 export interface Period {
@@ -143,14 +144,27 @@ export interface FailuresPlan {
 
 /** All instances have a CPU quota, which for some is too small during the period. Quotas are ms in each 100 ms. */
 export interface ShortagePlan extends Period {
-  readonly instances: 'one' | 'every-other' | 'all';
+  readonly instances: 'one' | 'every-other' | 'emitters' | 'all';
   readonly usualQuotaMs: number;
   readonly quotaMs: number;
+  /** With fewer than the usual 32 datagrams in a turn, timers stay nearly on time while the input waits. */
+  readonly readsPerTurn?: number;
+  /** When a further listener starts, which has the usual quota. */
+  readonly addsAtMs?: number;
+  /** When an instance that is short of CPU is killed, an emitter if there is one. */
+  readonly killsAtMs?: number;
+  /**
+   * Makes the added listener the first of a new service, so that no other listener can pass on its events. An emitter that
+   * is short of CPU emits them for this long, and is then killed. It needs `addsAtMs`, and replaces `killsAtMs`.
+   */
+  readonly newServiceMs?: number;
 }
 
-export function quotaOf(shortage: ShortagePlan, host: number, ms: number): number {
-  const isShort = { one: host === 0, 'every-other': host % 2 === 0, all: true }[shortage.instances];
-  return isShort && isWithin(shortage, ms) ? shortage.quotaMs : shortage.usualQuotaMs;
+/** During the period, each turn of the first listener's event loop takes about `turnMs`. */
+export interface LongTurnsPlan extends Period {
+  readonly turnMs: number;
+  /** How often a user writes elsewhere and then reads on that listener. It needs a cache and a healthy network. */
+  readonly writes: number;
 }
 
 /** Whether the network neither drops nor reorders datagrams. A socket that is not read drops them too. */
