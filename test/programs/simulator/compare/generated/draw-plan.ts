@@ -42,7 +42,7 @@ export function drawPlan(number: number): Plan {
   const plan = drawBasePlan(number);
   const dice = new Dice(SECOND_SEED + number).fork();
   const { shortage } = plan;
-  if (shortage === undefined) return { ...plan, longTurns: drawLongTurns(dice, plan) };
+  if (shortage === undefined) return withLongTurns(plan, drawLongTurns(dice, plan));
   if (dice.chance(0.25)) return withNewService(dice, plan, shortage);
   return { ...plan, shortage: withMemberChanges(dice, shortage) };
 }
@@ -131,6 +131,17 @@ function withNewService(dice: Dice, plan: Plan, { atMs, usualQuotaMs }: Shortage
       addsAtMs: atMs + dice.between(6_000, 12_000),
       newServiceMs: dice.between(18_000, 25_000),
     },
+  };
+}
+
+/** Where reads are checked, the cluster is small. In a larger one, other datagrams fill each turn in every build. */
+function withLongTurns(plan: Plan, longTurns: LongTurnsPlan | undefined): Plan {
+  if (!longTurns || !plan.cache || !hasHealthyNetwork(plan)) return { ...plan, longTurns };
+  return {
+    ...plan,
+    cluster: { ...plan.cluster, emitters: 3, listeners: 1, bystanders: 0 },
+    handlers: { ...plan.handlers, slowListeners: 0, slowMs: 0 },
+    longTurns,
   };
 }
 
