@@ -167,3 +167,21 @@ it('overdue input raises nothing before the join', async () => {
   await cluster.pass(12_000);
   expect(missed).toEqual([]);
 });
+
+it('a swamped emitter reminds a listener without a session before its own timeout', async () => {
+  const { cluster, instances, gossiped, emitFor, pass } = await start({ swamped: [0], seconds: 8 });
+  const [emitter] = instances;
+  const { engine } = emitter.node.running;
+  vi.spyOn(engine.context.pressure, 'retryMs').mockReturnValue(10_000);
+  vi.spyOn(engine.context.pressure, 'isCalm').mockReturnValue(false);
+  const newcomer = cluster.createInstance({ peers: [`${instances[1].host}:6969`] });
+  cluster.cut(emitter, newcomer);
+  newcomer.node.onBroadcast(() => {});
+  await newcomer.node.start();
+  await cluster.until(() => engine.unicast.queuedFor(newcomer.node.id) > 0);
+  await emitFor(1);
+  await pass(2);
+  expect(gossiped()).toBe(0);
+  await pass(3);
+  expect(gossiped()).toBe(1);
+});
