@@ -1,13 +1,15 @@
 import type { Endpoint } from './base/endpoint.js';
 import type { Member, MemberRecord } from './base/member.js';
 import type { BroadcastResult } from './broadcast/dissemination.js';
+import type { HostCounters } from './context/counters.js';
 import { EngineContext } from './context/engine-context.js';
 import type { EngineEvent } from './context/engine-event.js';
 import type { EngineOptions } from './context/engine-options.js';
 import { OverdueInput } from './context/overdue-input.js';
+import type { HostPressure } from './context/pressure.js';
 import { Coordinator } from './coordinator.js';
 import type { Keyring } from './crypto/keyring.js';
-import type { Poller } from './flow/poller.js';
+import type { HostPoller } from './flow/poller.js';
 import { FrameDispatch } from './frame-dispatch.js';
 import type { Seeds } from './membership/seeds.js';
 import { challengePath } from './peers/path-validation.js';
@@ -24,23 +26,31 @@ import { writeUpdates } from './wire/member-frames.js';
  * and inputs produce the same output.
  */
 export class GwyhEngine {
-  readonly context: EngineContext;
+  readonly counters: HostCounters;
+  readonly pressure: HostPressure;
+  private readonly context: EngineContext;
   private readonly coordinator: Coordinator;
   private readonly frames: FrameDispatch;
   private readonly overdueInput: OverdueInput;
-  /** When the last input came, monotonic ms. */
-  now: number;
+  private inputAt: number;
   /** True after a datagram that has left nothing to send, so that the caller may skip `nextTransmit`. */
   needsNoAnswer = false;
   private setupDeadline = Infinity;
   private hasLeft = false;
 
   constructor(options: EngineOptions, now: number) {
-    this.now = now;
+    this.inputAt = now;
     this.context = new EngineContext(options);
+    this.counters = this.context.counters;
+    this.pressure = this.context.pressure;
     this.coordinator = new Coordinator(this.context, this);
     this.frames = new FrameDispatch(this.context, this.coordinator);
     this.overdueInput = new OverdueInput(this.context);
+  }
+
+  /** When the last input came, monotonic ms. */
+  get now(): number {
+    return this.inputAt;
   }
 
   /**
@@ -52,7 +62,7 @@ export class GwyhEngine {
     this.needsNoAnswer = false;
     // A reply after leaving would make peers add this node again.
     if (this.hasLeft) return;
-    this.now = now;
+    this.inputAt = now;
     const { counters } = this.context;
     counters.datagramsReceived++;
     counters.bytesReceived += datagram.length;
@@ -91,7 +101,7 @@ export class GwyhEngine {
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
     this.context.overload.woke(lateMs, now);
     this.context.ownDelay.woke(lateMs, unreadMs, now);
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);
     this.coordinator.heartbeats.announceDelay(now);
@@ -110,11 +120,11 @@ export class GwyhEngine {
 
   /** Tells an origin to slow down, as `EngineOptions.handlerLoad` describes from now on. */
   handlersBehind(now: number, origin: string): void {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.flow.handlersBehind(origin, now);
   }
 
-  get poller(): Poller {
+  get poller(): HostPoller {
     return this.coordinator.poller;
   }
 
@@ -124,22 +134,31 @@ export class GwyhEngine {
    */
   broadcast(now: number, payload: Uint8Array, zones?: readonly string[], isForced = false): BroadcastResult {
     const { dissemination, poller } = this.coordinator;
-    this.now = now;
+    this.inputAt = now;
     if (payload.length > this.context.options.maxMessageBytes) return 'too_large';
     const result = dissemination.broadcast(payload, zones, now, isForced);
     if (result === 'accepted') poller.sent(payload.length, now);
     return result;
   }
 
+  /**
+   * Takes an event that the host will `send()` to its listeners. Like a broadcast, it is an input.
+   * @returns the sequence of the last segment before it.
+   */
+  beginDirectEvent(now: number): number {
+    this.inputAt = now;
+    return this.lastSequence;
+  }
+
   /** Makes every member raise `missed`. */
   skipSequence(now: number): void {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.dissemination.skipSequence(now);
   }
 
   /** Sends a message to one member, reliably. Returns it if it has to wait. */
   send(now: number, to: string, message: UnicastMessage): QueuedMessage | undefined {
-    this.now = now;
+    this.inputAt = now;
     return this.coordinator.unicast.send(to, message, now);
   }
 
@@ -155,20 +174,20 @@ export class GwyhEngine {
 
   /** Makes a member acknowledge something, so that its silence shows. */
   probe(now: number, id: string): void {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.unicast.probe(id, now);
   }
 
   /** An ICMP error says that nothing listens at the endpoint. It may be forged, so it only steers requests away, and ends a swamped member's extra time. */
   portClosed(now: number, endpoint: Endpoint): void {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.unicast.portClosed(endpoint, now);
     this.coordinator.heartbeats.portClosed(endpoint, now);
   }
 
   /** Discards the messages that are queued for a member. */
   abandon(now: number, id: string): void {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.unicast.abandon(id, now);
   }
 
@@ -198,7 +217,7 @@ export class GwyhEngine {
 
   /** Replaces the seed endpoints. Call whenever their names are resolved. */
   setSeeds(now: number, endpoints: readonly Endpoint[]): void {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.seeds.set(endpoints, now);
     this.coordinator.seedWatch.check(now);
     this.coordinator.readiness.update(now);
@@ -206,14 +225,14 @@ export class GwyhEngine {
 
   /** Adds members, for example from a snapshot, without gossiping them. */
   introduce(now: number, records: readonly MemberRecord[]): void {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.membership.introduce(records, now);
   }
 
   /** Replaces the keys. Sessions that use a removed key are rekeyed at once and expire in 15 s. */
   setKeyring(now: number, keyring: Keyring): void {
     const { connectionSetup, peers, heartbeats } = this.coordinator;
-    this.now = now;
+    this.inputAt = now;
     connectionSetup.setKeyring(now, keyring);
     this.coordinator.unicast.early.setKeyring(keyring);
     for (const peer of peers.retireKeys(keyring, now)) {
@@ -224,7 +243,7 @@ export class GwyhEngine {
 
   /** Announces our leave on all sessions, each time it is called. After the first time the engine takes no input. */
   leave(now: number): void {
-    this.now = now;
+    this.inputAt = now;
     this.hasLeft = true;
     const { reconciliation, membership, connectionSetup, transmits } = this.coordinator;
     reconciliation.leave(now);
@@ -327,7 +346,7 @@ export class GwyhEngine {
   /** Pings the links whose member lists differ, because their next regular heartbeat may be many seconds away. */
   compareMembers(now: number): void {
     const { membership, heartbeats } = this.coordinator;
-    this.now = now;
+    this.inputAt = now;
     for (const peer of membership.linksOutOfSync) if (peer.heartbeat.isAnswered) heartbeats.ping(peer, now);
   }
 
@@ -386,7 +405,7 @@ export class GwyhEngine {
 
   /** Asks the links to confirm the recent own messages. Returns whether all of them have. */
   requestConfirmations(now: number): boolean {
-    this.now = now;
+    this.inputAt = now;
     this.coordinator.dissemination.sendPending(now);
     return this.coordinator.reconciliation.requestConfirmations(now);
   }

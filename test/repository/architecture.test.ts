@@ -213,6 +213,12 @@ function foreignWrites(sources: Sources): string[] {
     .map(({ file, text }) => `${file} assigns to ${text}`);
 }
 
+/** The compiler rejects most of these too, but not an index such as `engine['context']`. */
+function reachesIntoEngine(sources: Sources): string[] {
+  const pattern = /\bengine[!?]?(\.context\b|\.?\[|\.[\w.]+( [-+*|&?]*= |\+\+|--))|\bcontext\b[^;]*\} = [\w.]*engine;/;
+  return Object.keys(sources).filter(file => partOf(file) !== 'engine' && pattern.test(sources[file]));
+}
+
 function impureCalls(sources: Sources) {
   return matchesInEngine(sources, IMPURE);
 }
@@ -305,6 +311,9 @@ describe.each([
   ['an import of a higher part', upwardImports, 'runtime/index.ts', "import('../nest/errors/gwyh.errors.js');"],
   ['an import of an unlisted package', upwardImports, 'engine/engine.ts', "import 'node:fs';"],
   ['an import of engine internals', importsOfInternals, 'runtime/index.ts', "import '../engine/base/fifo.js';"],
+  ["a use of the engine's context", reachesIntoEngine, 'runtime/index.ts', "engine['context'].timers.clear();"],
+  ["a write to the engine's clock", reachesIntoEngine, 'runtime/index.ts', 'engine.now = now;'],
+  ["a write to the engine's counters", reachesIntoEngine, 'runtime/index.ts', 'engine.counters.broadcastsSent--;'],
   ["a write to another owner's state", foreignWrites, 'engine/engine.ts', 'peer.roles.isFeed = true;'],
   ['a clock, randomness or waiting in the engine', impureCalls, 'engine/engine.ts', 'Date.now();'],
 ])('%s', (_name, find, file, violation) => {

@@ -22,15 +22,16 @@ const SLOW_POLL_BYTES = 32_768;
 /** Bytes of a message's headers, for the size of a lead. */
 const HEADER_BYTES = 48;
 
+/** What the host may read and ask for. */
+export type HostPoller = Readonly<Pick<Poller, 'round' | 'evicted' | 'lead' | 'request' | 'setUnpaced'>>;
+
 /** Asks the members, wherever they are in the cluster, how far they are with this origin's broadcasts. */
 export class Poller {
-  /** Set by the host: the listeners that polls tell so, and all members whose links may overflow. */
-  leftBehind: readonly NodeId[] = [];
-  unpaced: ReadonlySet<NodeId> = new Set();
-  /** Set by the host to poll with the next datagram. */
-  isRequested = false;
   /** The number of polls so far. */
   round = 0;
+  private leftBehind: readonly NodeId[] = [];
+  private unpaced: ReadonlySet<NodeId> = new Set();
+  private isRequested = false;
   private readonly maxLeadBytes: number;
   private polledAt: number;
   private polledSequence = 0;
@@ -61,6 +62,20 @@ export class Poller {
       (this.dissemination.lastSequence - this.polledSequence) * POLLS_PER_LEAD >= LEAD_SHARE * CACHE_SEGMENTS ||
       (now - this.polledAt >= SLOW_POLL_MS && this.unpolledBytes >= SLOW_POLL_BYTES);
     if (isDue) this.poll(now);
+  }
+
+  /** Polls with the next datagram. */
+  request(): void {
+    this.isRequested = true;
+  }
+
+  /**
+   * @param unpaced all members whose links may overflow.
+   * @param leftBehind the listeners among them. Polls tell these that they were left behind.
+   */
+  setUnpaced(unpaced: ReadonlySet<NodeId>, leftBehind: readonly NodeId[]): void {
+    this.unpaced = unpaced;
+    this.leftBehind = leftBehind;
   }
 
   sendPending(now: number): void {

@@ -39,7 +39,7 @@ export class Heir {
     if (this.isClosed) return Kind.deadLetterRefused;
     const loss = body && decodeDeadLetter(body);
     if (loss === undefined) {
-      this.parts.engine.context.counters.drop(body === undefined ? 'message_refused' : 'malformed');
+      this.parts.engine.counters.drop(body === undefined ? 'message_refused' : 'malformed');
       return Kind.deadLetterDropped;
     }
     this.parts.onLoss(loss);

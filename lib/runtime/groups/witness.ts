@@ -16,7 +16,7 @@ export class Witness {
   ) {
     parts.messenger.on([Kind.groupsAdopted], ({ from, body }) => {
       const record = decodeAdoptionRecord(body);
-      if (record === undefined) return parts.engine.context.counters.drop('malformed');
+      if (record === undefined) return parts.engine.counters.drop('malformed');
       onRecord(from, record);
       if (record.counts.length === 0) this.records.delete(from);
       else this.records.set(from, { ...record, name: parts.labels.nameOf(from) });

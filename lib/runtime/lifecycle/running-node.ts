@@ -225,7 +225,7 @@ export class RunningNode {
     await leaveGracefully(parts, engine, this.pump, this.socket, messaging.events);
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
-    engine.context.counters.broadcastsUndelivered += parts.queue.countBroadcasts();
+    engine.counters.countUndelivered(parts.queue.countBroadcasts());
     const gossiped = engine.discardUnconfirmed() - messaging.events.emitter.lone.discard();
     return gossiped + messaging.events.sender.discardUnconfirmed();
   }

@@ -9,6 +9,7 @@ import type { SegmentCache } from '../stream/segment-cache.js';
 import type { Streams } from '../stream/streams.js';
 import { MessageRun } from './message-run.js';
 import { Ordering } from './ordering.js';
+import { isNotice } from './own-messages.js';
 import { type IncompleteMessage, Reassembly } from './reassembly.js';
 
 /** Raises events for complete and lost messages that are addressed to this node. */
@@ -122,7 +123,7 @@ export class BroadcastReceiver {
     if (zone === undefined ? options.isOrdered !== false : options.isChannelOrdered?.(zone) !== false) {
       return this.ordering.add(stream, event, broadcast);
     }
-    counters.broadcastsDelivered++;
+    if (!isNotice(event)) counters.broadcastsDelivered++;
     events.push(event);
   }
 

@@ -6,6 +6,7 @@ import { RESPONSIVE_MS } from '../../peers/peer.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { Streams } from '../stream/streams.js';
 import { HeldMessages } from './held-messages.js';
+import { isNotice } from './own-messages.js';
 
 /** Waits are counted in ticks of this many ms instead of by the clock, so that a stalled process loses no time. */
 const TICK_MS = 250;
@@ -123,7 +124,7 @@ export class Ordering {
 
   private deliver({ order }: OriginStream, event: BroadcastEvent | ChannelEvent, sequence: number): void {
     order.delivered = sequence;
-    this.context.counters.broadcastsDelivered++;
+    if (!isNotice(event)) this.context.counters.broadcastsDelivered++;
     this.context.events.push(event);
   }
 

@@ -1,8 +1,14 @@
 import { Fifo } from '../../base/fifo.js';
 import type { EngineContext } from '../../context/engine-context.js';
+import type { BroadcastEvent, ChannelEvent } from '../../context/engine-event.js';
 
 /** The reserved zone of the host's own protocol messages. They are not counted as the application's. */
 export const NOTICE_ZONE = '\0gwyh';
+
+/** A notice is for the host itself, so it does not count as a delivered broadcast. */
+export function isNotice(event: BroadcastEvent | ChannelEvent): boolean {
+  return event.type === 'channel' && event.zone === NOTICE_ZONE;
+}
 
 /** Messages accepted within this many ms share an entry. */
 const RUN_MS = 1_000;

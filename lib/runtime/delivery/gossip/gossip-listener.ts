@@ -128,7 +128,7 @@ export class GossipListener extends PacedListener {
   }
 
   private requestPoll(): void {
-    this.parts.engine.poller.isRequested = true;
+    this.parts.engine.poller.request();
     this.parts.pump.drainSoon();
   }
 

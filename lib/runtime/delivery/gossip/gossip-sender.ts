@@ -208,8 +208,7 @@ export class GossipSender {
       else if (each.lane.gossiped.last() <= poller.evicted) this.lanes.delete(each.lane);
     }
     for (const id of this.bystanders) if (!this.direct.audiences.get(id)) this.bystanders.delete(id);
-    poller.leftBehind = [...leftBehind];
-    poller.unpaced = new Set([...leftBehind, ...this.bystanders]);
+    poller.setUnpaced(new Set([...leftBehind, ...this.bystanders]), [...leftBehind]);
     if (queue.length > 0) pump.drainSoon();
   }
 }

@@ -31,7 +31,7 @@ export class ToolPolls {
 
   private repeat(): void {
     const { engine, pump, scheduler } = this.parts;
-    engine.poller.isRequested = true;
+    engine.poller.request();
     // This poll is no sign of a burst.
     this.round = engine.poller.round + 1;
     pump.drainSoon();

@@ -128,7 +128,7 @@ export class FarewellFetcher {
     const { engine, messenger, preambles, scheduler } = this.parts;
     const now = scheduler.now();
     const part = decodePart(id, body);
-    if (part === undefined) return engine.context.counters.drop('malformed');
+    if (part === undefined) return engine.counters.drop('malformed');
     const { origin, kind, keptMs } = part;
     if (origin === from) return this.keeper.add(part, now);
     const arrival = { hops: 2, receivedFrom: from };
@@ -148,12 +148,12 @@ export class FarewellFetcher {
         return this.receiver.receiveEvents(origin, repeated, arrival, true, now);
       }
     }
-    engine.context.counters.drop('malformed');
+    engine.counters.drop('malformed');
   }
 
   private receiveEnd({ from, id: count, body }: UnicastEvent): void {
     const origin = decodeOrigin(body);
-    if (origin === undefined) return this.parts.engine.context.counters.drop('malformed');
+    if (origin === undefined) return this.parts.engine.counters.drop('malformed');
     if (origin === from) return this.keeper.complete(origin, count);
     const fetch = this.fetches.get(origin);
     if (fetch !== undefined) this.parts.scheduler.cancel(fetch.timer);

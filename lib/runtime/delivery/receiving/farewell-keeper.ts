@@ -47,7 +47,7 @@ export class FarewellKeeper {
   /** Without the whole farewell it stays silent, and the member asks another keeper. */
   private send(to: NodeId, origin: NodeId | undefined): void {
     const { engine, messenger, scheduler } = this.parts;
-    if (origin === undefined) return engine.context.counters.drop('malformed');
+    if (origin === undefined) return engine.counters.drop('malformed');
     const farewell = this.farewells.get(origin);
     if (!farewell?.isComplete || messenger.isCrowded(to, farewell.bytes, farewell.bytes)) return;
     const keptMs = scheduler.now() - farewell.at;

@@ -232,7 +232,7 @@ export class Inbox {
 
   /** @param count undefined if it is not known. */
   reportMissed(reason: MissedReason, count?: number): void {
-    if (reason === 'lost') this.parts.engine.context.counters.drop('segment_lost', count ?? 1);
+    if (reason === 'lost') this.parts.engine.counters.drop('segment_lost', count ?? 1);
     this.parts.missed.add({ reason, origin: this.origin, count }, this.lane === APPLICATION_LANE ? null : this.lane);
   }
 
@@ -249,7 +249,7 @@ export class Inbox {
   private deliverBatch({ message, arrival }: HeldBatch): void {
     const { parts, lane } = this;
     const { flags, topic, last, after, passes = after, count, payloads } = message;
-    const { counters } = parts.engine.context;
+    const { counters } = parts.engine;
     const isOrdered = parts.isOrdered(lane);
     if (last > this.delivered) {
       this.deliveries++;
@@ -266,14 +266,14 @@ export class Inbox {
     // An event for a service is exempt, because it may have waited since before this node started.
     if (isOrdered && isAfterLaterGossip && topic.service === undefined) {
       // No `missed`: either the events were never promised to this node, or they were reported when the fence timed out.
-      counters.eventsTooLate += count;
+      counters.countTooLate(count);
       return;
     }
     this.hasPassedQueued = passes === QUEUED;
     if (!this.hasPassedQueued) this.skipGossip(passes);
     if (this.isMissedDue) this.raiseMissed();
     if (topic.service !== undefined) return this.deliverForService(topic, last, payloads.subarray(LENGTH_BYTES));
-    counters.broadcastsDelivered += count;
+    counters.countDelivered(count);
     // Sequences must ascend, even if queued gossip has used more of them than the emitter left free.
     this.lastSequence = isOrdered && passes === after ? Math.max(last, this.lastSequence + count) : last;
     this.deliverPayloads(payloads, count, this.lastSequence, arrival);
@@ -300,7 +300,7 @@ export class Inbox {
   private deliverGossiped(event: BroadcastEvent, follows: number, offset: number): void {
     const { parts, lane } = this;
     if (event.sequence <= this.gossipOvertaken) {
-      parts.engine.context.counters.eventsTooLate++;
+      parts.engine.counters.countTooLate(1);
       return;
     }
     if (event.sequence <= this.gossipSkipped) return;

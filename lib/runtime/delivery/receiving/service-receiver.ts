@@ -66,7 +66,7 @@ export class ServiceReceiver {
     // A copy, because the event may wait, and the body may be a view of a much larger buffer.
     const message = decodeGroupMessage(Buffer.from(body));
     if (message?.group !== NO_GROUP) {
-      engine.context.counters.drop('malformed');
+      engine.counters.drop('malformed');
       return this.answer(from, id, 'dropped');
     }
     const listener = this.isClosed ? undefined : handlers.groups.listenerOf(message);

@@ -233,7 +233,7 @@ export class GroupReceiver implements HeldEventHost {
     const { engine, settings } = this.parts;
     const message = body && (kind === Kind.groupEvent ? decodeGroupMessage(body) : decodeWithHeader(body));
     if (message !== undefined && message.payload.length <= settings.maxMessageBytes) return message;
-    engine.context.counters.drop(body !== undefined && message === undefined ? 'malformed' : 'message_refused');
+    engine.counters.drop(body !== undefined && message === undefined ? 'malformed' : 'message_refused');
     return undefined;
   }
 

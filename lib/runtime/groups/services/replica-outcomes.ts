@@ -106,7 +106,7 @@ export class ReplicaOutcomes {
     });
     parts.messenger.on([Kind.eventStatus], ({ from, body }) => {
       const status = decodeStatus(body);
-      if (status === undefined) parts.engine.context.counters.drop('malformed');
+      if (status === undefined) parts.engine.counters.drop('malformed');
       else this.receiveStatus(from, status);
     });
   }

@@ -196,8 +196,6 @@ export class Delivery {
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
     if (lane !== NOTICE_ZONE) return this.receiver.receiveGossiped(lane, event);
-    // The engine cannot tell a notice from a channel's message, and has counted it as a delivered broadcast.
-    this.parts.engine.context.counters.broadcastsDelivered--;
     this.notices.receive(event);
   }
 
@@ -261,7 +259,7 @@ export class Delivery {
     isByNotice: boolean,
   ): void {
     const { engine, scheduler } = this.parts;
-    if (body === undefined) return engine.context.counters.drop('message_refused');
+    if (body === undefined) return engine.counters.drop('message_refused');
     const now = scheduler.now();
     switch (kind) {
       case Kind.events: {
@@ -306,6 +304,6 @@ export class Delivery {
   }
 
   private dropMalformed(): void {
-    this.parts.engine.context.counters.drop('malformed');
+    this.parts.engine.counters.drop('malformed');
   }
 }

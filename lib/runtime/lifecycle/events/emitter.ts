@@ -119,7 +119,7 @@ export class Emitter {
       throw new GwyhQueueFullError();
     }
     const sequence = direct.takeSequence(lane, now);
-    engine.context.counters.broadcastsSent++;
+    engine.counters.countSent();
     direct.batcher.add(audience, topic, payload, sequence, groupPattern);
     // An event without listeners schedules no drain, so that a queue group's copy can still leave at once.
     if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now))
@@ -154,7 +154,7 @@ export class Emitter {
     if (!engine.hasLink) {
       undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
       const isNoLoss = joinState.isOnlyInstance(engine) && this.hasOwnListener(routedAs, zones);
-      if (isNoLoss) engine.context.counters.broadcastsUndelivered++;
+      if (isNoLoss) engine.counters.countUndelivered(1);
       else this.direct.countUndelivered(1);
     } else if (pattern !== undefined && this.skipsOwnHandler(routedAs, zones)) {
       unhandled.logSkippedOwnHandler(pattern);

@@ -1,3 +1,4 @@
+import { Counters } from '../../../../lib/engine/context/counters.js';
 import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
 import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
 import { Delivery } from '../../../../lib/runtime/lifecycle/events/delivery.js';
@@ -257,10 +258,7 @@ export class Lab extends Clock {
   readonly outcomes = [];
   readonly fetched = new Set();
   readonly meter = new CountingMeter();
-  readonly counters = new Proxy(
-    { drop: reason => void this.drops.push(reason) },
-    { get: (all, name) => all[name] ?? 0 },
-  );
+  readonly counters = Object.assign(new Counters(), { drop: reason => void this.drops.push(reason) });
   drains = 0;
 
   constructor({ isReady = true, cacheBytes = 2 ** 24, ...options } = {}) {
@@ -398,12 +396,18 @@ function createEngine(lab) {
     lastSequence: 0,
     waitingEvents: 0,
     unconfirmedMessages: 0,
-    context: { counters: lab.counters, options: lab.settings, pressure: lab.pressure },
-    poller: { evicted: 0, lead: { maxUnsettled: 100, maxInFlight: 100 } },
+    counters: lab.counters,
+    pressure: lab.pressure,
+    poller: {
+      evicted: 0,
+      lead: { maxUnsettled: 100, maxInFlight: 100 },
+      request: () => (lab.engine.poller.isRequested = true),
+      setUnpaced: (unpaced, leftBehind) => Object.assign(lab.engine.poller, { unpaced, leftBehind }),
+    },
     get now() {
       return lab.time;
     },
-    set now(_) {},
+    beginDirectEvent: () => lab.engine.lastSequence,
     get members() {
       return [...lab.members.values()].filter(({ state }) => state === 'up' || state === 'suspect');
     },
