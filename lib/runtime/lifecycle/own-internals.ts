@@ -143,7 +143,7 @@ export class OwnInternals implements NodeInternals {
     if (running === undefined || origin === this.#parts.id) return;
     running.engine.handlersBehind(this.#parts.settings.network.now(), origin);
     running.messaging.events.receiver.handlersBehind(origin);
-    running.pump.drainAfterReactions();
+    running.pump.drainAfterSend();
   }
 
   reportMissed(info: MissedInfo): void {

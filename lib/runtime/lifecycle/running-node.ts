@@ -105,7 +105,7 @@ export class RunningNode {
         statusService.seeds = endpoints;
         engine.setSeeds(network.now(), endpoints);
         this.connectivity.seedsResolved();
-        this.pump.drainSoon();
+        this.pump.drainAfterCommand();
       },
       (seed, endpoints) => this.connectivity.seedListed(seed, endpoints),
     );
@@ -194,7 +194,7 @@ export class RunningNode {
     this.engine.setKeyring(settings.network.now(), keyring);
     this.statusService.keyFingerprints = fingerprintsOf(keyring);
     settings.logger.log(`Keys replaced: ${describeKeys(this.statusService.keyFingerprints)}.`);
-    this.pump.drainSoon();
+    this.pump.drainAfterCommand();
   }
 
   /** Hands a broadcast to the engine. */
@@ -203,7 +203,7 @@ export class RunningNode {
     const now = this.parts.settings.network.now();
     if (!isForced && !this.messaging.events.gossip.admits(zones, now)) return 'queue_full';
     const result = engine.broadcast(now, payload, zones, isForced);
-    if (result === 'accepted') pump.drainAfterMessage(payload.length);
+    if (result === 'accepted') pump.drainAfterEmit(payload.length);
     return result;
   }
 

@@ -90,14 +90,14 @@ export class Messenger {
 
   probe(id: NodeId): void {
     this.engine.probe(this.settings.network.now(), id);
-    this.pump.drainSoon();
+    this.pump.drainAfterCommand();
   }
 
   /** Discards everything that is queued for the member. */
   abandon(id: NodeId): void {
     this.preambles.forgetMember(id);
     this.engine.abandon(this.settings.network.now(), id);
-    this.pump.drainSoon();
+    this.pump.drainAfterCommand();
   }
 
   /**
@@ -136,8 +136,7 @@ export class Messenger {
       behind: kind === Kind.request ? EVENT_LANE : undefined,
       preambles: PRECEDED_KINDS.has(kind) ? this.preambles.takeForMember(to) : undefined,
     });
-    if (isGroupEvent) this.pump.drainPromptly(body.length);
-    else this.pump.drainAfterReactions();
+    this.pump.drainAfterSend(isGroupEvent ? body.length : undefined);
     return queued;
   }
 
@@ -152,7 +151,7 @@ export class Messenger {
     if (to === this.self.id) return void this.send(to, kind, id, NO_BYTES, lane);
     const message = { lane, kind, id, body: NO_BYTES, isStable: true, ackDelay: 'deferred' } as const;
     this.engine.send(this.settings.network.now(), to, message);
-    this.pump.drainAfterReactions();
+    this.pump.drainAfterSend();
   }
 
   /** Calls back at the end of the turn: after the messages to this node so far, and before later ones. */

@@ -245,7 +245,7 @@ export class VirtualNode {
   /** Call after using the engine directly, to check it and schedule a drain. */
   afterInput(): void {
     this.check();
-    this.pump.drainSoon();
+    this.pump.drainAfterCommand();
   }
 
   /** Drains the engine's output immediately. */

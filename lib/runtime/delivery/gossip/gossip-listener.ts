@@ -129,7 +129,7 @@ export class GossipListener extends PacedListener {
 
   private requestPoll(): void {
     this.parts.engine.poller.request();
-    this.parts.pump.drainSoon();
+    this.parts.pump.drainAfterCommand();
   }
 
   private readHandlers({ handlers, eventLimit, arrived, isBusy }: GossipProgress): HandlerReport {

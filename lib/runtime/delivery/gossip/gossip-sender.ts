@@ -209,6 +209,6 @@ export class GossipSender {
     }
     for (const id of this.bystanders) if (!this.direct.audiences.get(id)) this.bystanders.delete(id);
     poller.setUnpaced(new Set([...leftBehind, ...this.bystanders]), [...leftBehind]);
-    if (queue.length > 0) pump.drainSoon();
+    if (queue.length > 0) pump.drainAfterCommand();
   }
 }

@@ -34,7 +34,7 @@ export class ToolPolls {
     engine.poller.request();
     // This poll is no sign of a burst.
     this.round = engine.poller.round + 1;
-    pump.drainSoon();
+    pump.drainAfterCommand();
     this.repeatsLeft--;
     if (this.repeatsLeft > 0) scheduler.after(this.timer, INTERVAL_MS);
   }

@@ -124,7 +124,7 @@ export class Emitter {
     // An event without listeners schedules no drain, so that a queue group's copy can still leave at once.
     if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now))
       direct.sendPending();
-    else pump.drainAfterMessage(payload.length);
+    else pump.drainAfterEmit(payload.length);
     this.sentAt = now;
     return sequence;
   }

@@ -144,7 +144,7 @@ export class EnginePump {
     const isHeld = isBusy || this.backlog.length > 0;
     if (isHeld) this.hold(from, datagram, now - waitedMs);
     else this.engine.receive(now, from, datagram, waitedMs);
-    if (isHeld || !this.isQuiet(datagram.length, now)) return this.drainLater(this.turn);
+    if (isHeld || !this.isQuiet(datagram.length, now)) return this.scheduleTurn(this.turn);
     if (!this.engine.needsNoAnswer || this.isSocketFull) return this.turn();
     this.drainedAt = now;
     this.dispatchAndResume();
@@ -157,19 +157,19 @@ export class EnginePump {
   portClosed(endpoint: Endpoint): void {
     if (this.isStopped) return;
     this.engine.portClosed(this.network.now(), endpoint);
-    this.drainSoon();
+    this.drainAfterCommand();
   }
 
-  /** Drains at the end of this turn, so that frames for one peer share datagrams. */
-  drainSoon(): void {
-    this.drainLater(this.turn);
+  /** Call after a command that nobody waits for. Drains at the end of this turn, so that frames share datagrams. */
+  drainAfterCommand(): void {
+    this.scheduleTurn(this.turn);
   }
 
   /**
-   * Drains after a local message: at once on a quiet node, and after promise callbacks for messages that directly
-   * follow. A busy node gathers small messages for as long as more keep coming.
+   * Call after an event or a broadcast. Drains at once on a quiet node, and after promise callbacks for messages that
+   * directly follow. A busy node gathers small messages for as long as more keep coming.
    */
-  drainAfterMessage(bytes: number): void {
+  drainAfterEmit(bytes: number): void {
     this.gatheredBytes += bytes;
     if (this.isTurnDue) return;
     // `engine.now` was just set for this message.
@@ -180,24 +180,23 @@ export class EnginePump {
     const isSoon = isQuiet || (this.hasSentAtOnce && bytes <= SMALL_BYTES);
     this.hasSentAtOnce = isQuiet && this.send() && this.engine.waitingEvents === 0;
     if (this.hasSentAtOnce) return this.setTimer();
-    if (!isSoon) return this.drainLater(bytes > SMALL_BYTES ? this.turn : this.gather);
+    if (!isSoon) return this.scheduleTurn(bytes > SMALL_BYTES ? this.turn : this.gather);
     this.isTurnDue = true;
     this.network.afterReactions!(this.turn);
   }
 
-  /** Drains once pending promise callbacks have run, so that a request or reply never waits for the event loop. */
-  drainAfterReactions(): void {
+  /**
+   * Call after a message that a member waits for, such as a request, a reply or a report. Drains once pending promise
+   * callbacks have run, so that the message never waits for the event loop.
+   * @param eagerBytes the size of a message that a quiet node should send even before those callbacks.
+   */
+  drainAfterSend(eagerBytes?: number): void {
+    const isEager = eagerBytes !== undefined && this.isQuiet(eagerBytes, this.engine.now);
+    if (isEager && this.send() && this.engine.waitingEvents === 0) return this.setTimer();
     this.gatherUntil = -Infinity;
-    if (this.isTurnDue || this.network.afterReactions === undefined) return this.drainSoon();
+    if (this.isTurnDue || this.network.afterReactions === undefined) return this.drainAfterCommand();
     this.isTurnDue = true;
     this.network.afterReactions(this.turn);
-  }
-
-  /** The same, but a quiet node sends at once. */
-  drainPromptly(bytes: number): void {
-    const isDone = this.isQuiet(bytes, this.engine.now) && this.send() && this.engine.waitingEvents === 0;
-    if (isDone) this.setTimer();
-    else this.drainAfterReactions();
   }
 
   /** Returns the promise of an emit, which resolves once the event has left. See `SendBarrier.hold()`. */
@@ -218,7 +217,7 @@ export class EnginePump {
     return now - this.drainedAt > QUIET_MS;
   }
 
-  /** Sends pending datagrams, dispatches pending events and sets the timer. */
+  /** Sends pending datagrams, dispatches pending events and sets the timer. Call it only if no turn may follow. */
   readonly drain = (): void => {
     if (this.isStopped) return;
     this.send();
@@ -278,7 +277,7 @@ export class EnginePump {
     if (this.engine.hasPromptAcks) {
       this.engine.expeditePromptAcks();
       this.send();
-      if (this.engine.waitingEvents > 0) this.drainSoon();
+      if (this.engine.waitingEvents > 0) this.drainAfterCommand();
     }
     if (!this.isTurnDue) this.setTimer();
   };
@@ -288,7 +287,7 @@ export class EnginePump {
   }
 
   /** @param turn called at the end of this turn, unless another one is due. */
-  private drainLater(turn: () => void): void {
+  private scheduleTurn(turn: () => void): void {
     if (this.isTurnDue) return;
     this.isTurnDue = true;
     this.network.endOfTurn(turn);
@@ -309,7 +308,7 @@ export class EnginePump {
     if (this.isStopped) return;
     this.catchUpBacklog();
     this.drain();
-    if (this.backlog.length > 0) this.drainSoon();
+    if (this.backlog.length > 0) this.drainAfterCommand();
   };
 
   private hold(from: Endpoint, datagram: Uint8Array, since: number): void {

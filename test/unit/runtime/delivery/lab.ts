@@ -294,9 +294,9 @@ export class Lab extends Clock {
       meters,
       pump: {
         isQuiet: () => this.isQuiet,
-        drainSoon: drain,
-        drainAfterMessage: drain,
-        drainAfterReactions: drain,
+        drainAfterCommand: drain,
+        drainAfterEmit: drain,
+        drainAfterSend: drain,
         whenSent: (_kind, accepted, backpressure) => backpressure ?? accepted,
       },
       missed: {

@@ -144,7 +144,7 @@ describe('an input, where promises react in between', () => {
   it('that is a small local message is sent at once when idle, with events dispatched later', () => {
     now += 2 * QUIET_MS;
     engine.events.push(READY);
-    pump.drainAfterMessage(SMALL_BYTES);
+    pump.drainAfterEmit(SMALL_BYTES);
     expect([socket.sent, heard.length, reactions.length, turns.length]).toEqual([9, 0, 1, 0]);
     reactions.shift()!();
     expect(heard.length).toBe(1);
@@ -152,16 +152,16 @@ describe('an input, where promises react in between', () => {
 
   it('that is such a message and raises no events schedules no drain', () => {
     now += 2 * QUIET_MS;
-    pump.drainAfterMessage(10);
+    pump.drainAfterEmit(10);
     expect([socket.sent, reactions.length, turns.length]).toEqual([9, 0, 0]);
   });
 
   it('that follows such a message in the same turn shares datagrams with others', () => {
     now += 2 * QUIET_MS;
-    pump.drainAfterMessage(10);
+    pump.drainAfterEmit(10);
     engine.transmits.push(...datagrams(1));
-    pump.drainAfterMessage(10);
-    pump.drainAfterMessage(10);
+    pump.drainAfterEmit(10);
+    pump.drainAfterEmit(10);
     expect([socket.sent, reactions.length, turns.length]).toEqual([9, 1, 0]);
     reactions.shift()!();
     expect(socket.sent).toBe(10);
@@ -172,7 +172,7 @@ describe('an input, where promises react in between', () => {
     expect([reactions.length, turns.length]).toEqual([0, 1]);
     turns.shift()!();
     now += 2 * QUIET_MS;
-    pump.drainAfterMessage(SMALL_BYTES + 1);
+    pump.drainAfterEmit(SMALL_BYTES + 1);
     expect([reactions.length, turns.length]).toEqual([0, 1]);
   });
 
@@ -183,8 +183,8 @@ describe('an input, where promises react in between', () => {
     turns.shift()!();
     expect([reactions.length, turns.length]).toEqual([0, 0]);
     engine.transmits.push(...datagrams(1));
-    pump.drainAfterMessage(10);
-    pump.drainAfterMessage(10);
+    pump.drainAfterEmit(10);
+    pump.drainAfterEmit(10);
     turns.shift()!();
     expect([turns.length, socket.sent]).toEqual([1, 9]);
     turns.shift()!();
@@ -198,7 +198,7 @@ describe('an input, where promises react in between', () => {
     pump.drain();
     engine.transmits.push(...datagrams(1));
     const sent = [1, 2, 3, 4].map(() => {
-      for (let i = 0; i < 16; i++) pump.drainAfterMessage(bytesPerTurn / 16);
+      for (let i = 0; i < 16; i++) pump.drainAfterEmit(bytesPerTurn / 16);
       now += msPerTurn;
       turns.shift()!();
       return socket.sent;
@@ -207,12 +207,12 @@ describe('an input, where promises react in between', () => {
   });
 
   it.each([
-    ['a request', () => pump.drainAfterReactions()],
+    ['a request', () => pump.drainAfterSend()],
     ['an incoming event', () => engine.events.push(READY)],
   ])('such as %s ends the gathering with its turn', (_, input) => {
     pump.drain();
     engine.transmits.push(...datagrams(1));
-    pump.drainAfterMessage(10);
+    pump.drainAfterEmit(10);
     input();
     turns.shift()!();
     expect([socket.sent, turns.length]).toEqual([10, 0]);
@@ -225,7 +225,7 @@ describe('an input, where promises react in between', () => {
     pump.drain();
     const sentAtOnce = [100, 1, 1].map(messages => {
       engine.transmits.push(...datagrams(1));
-      for (let i = 0; i < messages; i++) pump.drainAfterMessage(100);
+      for (let i = 0; i < messages; i++) pump.drainAfterEmit(100);
       const isSent = engine.transmits.length === 0;
       while (turns.length > 0) turns.shift()!();
       engine.now = now += gapMs;
@@ -579,7 +579,7 @@ describe('an event', () => {
     onEvent = event => {
       heard.push(event);
       engine.transmits.push(new Uint8Array(1));
-      pump.drainSoon();
+      pump.drainAfterCommand();
     };
     pump.drain();
     expect(socket.sent).toBe(0);
@@ -593,7 +593,7 @@ describe('a stopped pump', () => {
     engine.due = 100;
     pump.drain();
     engine.transmits.push(...datagrams(1));
-    pump.drainSoon();
+    pump.drainAfterCommand();
     pump.stop();
     pump.receive(SOMEWHERE, new Uint8Array(1));
     network.advance(1_000);
@@ -655,7 +655,7 @@ describe('handlers that send', () => {
     const busy: EnginePump = new EnginePump(engine as unknown as GwyhEngine, loop, socket, event => {
       heard.push(event);
       now += TURN_MS / EVENTS_AT_ONCE;
-      busy.drainAfterMessage(1);
+      busy.drainAfterEmit(1);
     });
     busy.drain();
     react();
