@@ -26,7 +26,7 @@ import { describeLink, type LinkInfo } from './members/link-info.js';
 import { warnOfOtherProjects } from './requests/status/project-warning.js';
 import type { GwyhLogger } from './base/logger.js';
 import type { MemberInfo } from './members/member-info.js';
-import type { BroadcastListener, BroadcastOptions, MemberEventName } from './monitoring/node-listeners.js';
+import type { BroadcastListener, BroadcastOptions, MemberEventName } from './listeners/node-listeners.js';
 import { type GwyhMetrics, ZERO_METRICS } from './monitoring/statistics/node-metrics.js';
 import { deferCall } from './requests/deferred-call.js';
 import { isBytes, NO_BYTES } from './messaging/messages.js';
@@ -104,7 +104,8 @@ export class GwyhNode {
       isReady: () => this.isReady,
       findInstance: () => this.running?.connectivity.findInstance(),
       // Before the start, a broadcast stays in the queue.
-      send: (payload, zones, isForced) => this.running?.send(payload, zones, isForced) ?? 'queue_full',
+      send: (payload, zones, isForced) =>
+        this.running?.messaging.events.gossip.broadcast(payload, zones, isForced) ?? 'queue_full',
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
       handlersChanged: () => this.running?.messaging.handlersChanged(),
       neededRepeat: (channelId, member) => this.running?.messaging.repeatNeeds.of(channelId, member) ?? 'all',

@@ -1,6 +1,6 @@
 /** Entry point `nestjs-gwyh/node`, which does not load Nest. */
 export { GwyhNode, type NodeState } from './gwyh-node.js';
-export type { BroadcastListener, BroadcastOptions, MemberEventName } from './monitoring/node-listeners.js';
+export type { BroadcastListener, BroadcastOptions, MemberEventName } from './listeners/node-listeners.js';
 export type { LinkInfo } from './members/link-info.js';
 export type { MemberInfo } from './members/member-info.js';
 export {

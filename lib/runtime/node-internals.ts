@@ -1,5 +1,5 @@
 import { identityOf } from './base/identity.js';
-import { ListenerList } from './monitoring/node-listeners.js';
+import { ListenerList } from './listeners/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
 import { INTERNALS, type NodeInternals } from './lifecycle/internals.js';
 import { type JoinStage, JoinState } from './members/join-state.js';

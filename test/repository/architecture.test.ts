@@ -55,7 +55,7 @@ const RUNTIME_LAYERS = [
   'members',
   'monitoring/statistics',
   'monitoring/warnings',
-  'monitoring',
+  'listeners',
   'preambles',
   'messaging/channels',
   'messaging/pump',
@@ -75,7 +75,7 @@ const RUNTIME_LAYERS = [
   'groups/services',
   'requests',
   'requests/status',
-  'lifecycle/events',
+  'events',
   'lifecycle',
   '.',
 ].map(folder => posix.join('runtime', folder));

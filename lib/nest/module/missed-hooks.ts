@@ -1,6 +1,6 @@
 import type { ModulesContainer } from '@nestjs/core';
 import type { GwyhLogger, GwyhNode, MissedInfo } from '../../runtime/index.js';
-import { mergeMissed } from '../../runtime/monitoring/missed-notifier.js';
+import { mergeMissed } from '../../runtime/listeners/missed-notifier.js';
 import { ON_MISSED } from './on-gwyh-missed.decorator.js';
 
 /** Calls the application's `@OnGwyhMissed()` methods. Holds notifications until the application has started. */

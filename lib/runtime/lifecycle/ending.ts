@@ -1,6 +1,6 @@
 import { Timer } from '../../engine/index.js';
 import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
-import type { Delivery } from './events/delivery.js';
+import type { Delivery } from './delivery.js';
 
 /** Also the time that an event gets for its hand-over before a warning counts it, ms. */
 const REVIEW_MS = 250;

@@ -1,7 +1,7 @@
 import type { GwyhEngine } from '../../engine/index.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { EnginePump } from '../messaging/pump/engine-pump.js';
-import type { Delivery } from './events/delivery.js';
+import type { Delivery } from './delivery.js';
 import type { NodeParts } from './node-parts.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */

@@ -5,7 +5,7 @@ import type { ServiceTarget } from '../groups/services/service-emitter.js';
 import type { Patterns } from '../routing/directory/interest.js';
 import type { GroupListener, GroupPattern } from '../routing/directory/own-groups.js';
 import type { GapListener } from '../preambles/gaps.js';
-import type { BroadcastOptions } from '../monitoring/node-listeners.js';
+import type { BroadcastOptions } from '../listeners/node-listeners.js';
 import type { GapTracking } from '../preambles/preambles.js';
 import type { JoinState } from '../members/join-state.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';

@@ -8,7 +8,7 @@ import { APPLICATION_LANE, type Patterns } from '../routing/directory/interest.j
 import type { GroupListener, GroupPattern } from '../routing/directory/own-groups.js';
 import { channelIdOf } from '../messaging/channels/channel.js';
 import type { GapListener } from '../preambles/gaps.js';
-import type { BroadcastOptions } from '../monitoring/node-listeners.js';
+import type { BroadcastOptions } from '../listeners/node-listeners.js';
 import type { GapTracking } from '../preambles/preambles.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import { NO_BYTES } from '../messaging/messages.js';

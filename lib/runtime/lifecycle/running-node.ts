@@ -1,5 +1,4 @@
 import {
-  type BroadcastResult,
   type Endpoint,
   type EngineEvent,
   formatEndpoint,
@@ -197,16 +196,6 @@ export class RunningNode {
     this.pump.drainAfterCommand();
   }
 
-  /** Hands a broadcast to the engine. */
-  send(payload: Uint8Array, zones: readonly string[] | undefined, isForced: boolean): BroadcastResult {
-    const { engine, pump } = this;
-    const now = this.parts.settings.network.now();
-    if (!isForced && !this.messaging.events.gossip.admits(zones, now)) return 'queue_full';
-    const result = engine.broadcast(now, payload, zones, isForced);
-    if (result === 'accepted') pump.drainAfterEmit(payload.length);
-    return result;
-  }
-
   /** The first step of closing. Silences what a node that leaves need not report. */
   beginClose(): void {
     this.isClosing = true;
@@ -250,7 +239,7 @@ export class RunningNode {
     switch (event.type) {
       case 'broadcast':
         parts.preambles.beforeGossipedEvent(event.origin, this.connectivity);
-        return this.messaging.events.receiveGossiped(APPLICATION_LANE, event);
+        return this.messaging.events.incoming.receiveGossiped(APPLICATION_LANE, event);
       case 'unicast':
         return this.messaging.messenger.receive(event);
       case 'heartbeat_overdue':
@@ -263,7 +252,7 @@ export class RunningNode {
       case 'unicast_failed':
         return this.messaging.abandon(event.id, event.reason === 'unsupported');
       case 'channel':
-        return this.messaging.events.receiveGossiped(event.zone, event.broadcast);
+        return this.messaging.events.incoming.receiveGossiped(event.zone, event.broadcast);
       case 'message_lost':
         return parts.listeners.messageLost.emit(event.message);
       case 'missed':

@@ -1,5 +1,5 @@
 import type { GwyhEngine } from '../../engine/index.js';
-import type { Delivery } from './events/delivery.js';
+import type { Delivery } from './delivery.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { BroadcastQueue } from '../messaging/pump/broadcast-queue.js';
 

@@ -8,8 +8,8 @@ import {
 } from '../../engine/index.js';
 import type { ExpectedJoin } from '../members/join-state.js';
 import type { Gaps } from './gaps.js';
-import type { MissedNotifier } from '../monitoring/missed-notifier.js';
-import type { ListenerList, NodeListeners } from '../monitoring/node-listeners.js';
+import type { MissedNotifier } from '../listeners/missed-notifier.js';
+import type { ListenerList, NodeListeners } from '../listeners/node-listeners.js';
 import { encodePreamble, type Preamble, readTrailer } from './preamble-codec.js';
 import { ReceivedMessages } from './received-messages.js';
 import { SentMessages } from './sent-messages.js';

@@ -2,8 +2,8 @@ import type { BroadcastOrigin, MissedInfo, NodeId } from '../../engine/index.js'
 import { GwyhMessageTooLargeError } from '../base/errors.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { JoinState } from '../members/join-state.js';
-import type { MissedNotifier } from '../monitoring/missed-notifier.js';
-import type { NodeListeners } from '../monitoring/node-listeners.js';
+import type { MissedNotifier } from '../listeners/missed-notifier.js';
+import type { NodeListeners } from '../listeners/node-listeners.js';
 import { AheadChannel, type PreambleSource } from './ahead-channel.js';
 import { type GapListener, Gaps } from './gaps.js';
 import { OverheardMessages } from './overheard-messages.js';

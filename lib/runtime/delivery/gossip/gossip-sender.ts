@@ -1,4 +1,5 @@
 import {
+  type BroadcastResult,
   BYSTANDER_POSITION,
   type GossipProgress,
   type NodeId,
@@ -87,6 +88,16 @@ export class GossipSender {
     // A closing node logs what it could not send. Only callers that are still waiting get the error too.
     sent.catch(() => undefined);
     return this.pacer.check(topic, [this.laneOf(lane)], 0, now)?.then(() => (this.isClosing ? sent : undefined));
+  }
+
+  /** Hands a message of the send queue to the engine, unless a listener's backlog is full. */
+  broadcast(payload: Uint8Array, zones: readonly string[] | undefined, isForced: boolean): BroadcastResult {
+    const { engine, pump, scheduler } = this.parts;
+    const now = scheduler.now();
+    if (!isForced && !this.admits(zones, now)) return 'queue_full';
+    const result = engine.broadcast(now, payload, zones, isForced);
+    if (result === 'accepted') pump.drainAfterEmit(payload.length);
+    return result;
   }
 
   /** The engine has taken a channel's message from before the start. */

@@ -1,7 +1,7 @@
 import type { BroadcastEvent, HandlerLoad, LostMessage, NodeId } from '../../../engine/index.js';
 import type { OwnInterest } from '../../routing/directory/interest.js';
 import type { Preambles } from '../../preambles/preambles.js';
-import type { MissedNotifier } from '../../monitoring/missed-notifier.js';
+import type { MissedNotifier } from '../../listeners/missed-notifier.js';
 import type { BroadcastQueue } from '../../messaging/pump/broadcast-queue.js';
 import type { EnginePump } from '../../messaging/pump/engine-pump.js';
 import type { BackpressureWarnings } from '../../monitoring/warnings/backpressure-warnings.js';

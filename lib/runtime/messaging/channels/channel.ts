@@ -1,8 +1,8 @@
 import { type BroadcastEvent, MAX_ZONE_BYTES, type MissedInfo } from '../../../engine/index.js';
 import { GwyhArgumentError, GwyhOptionsError } from '../../base/errors.js';
 import type { Preambles } from '../../preambles/preambles.js';
-import type { MissedNotifier } from '../../monitoring/missed-notifier.js';
-import type { BroadcastListener, NodeListeners } from '../../monitoring/node-listeners.js';
+import type { MissedNotifier } from '../../listeners/missed-notifier.js';
+import type { BroadcastListener, NodeListeners } from '../../listeners/node-listeners.js';
 import type { Meters } from '../../monitoring/statistics/meters.js';
 import { PROBE_CHANNEL } from '../../base/reserved-names.js';
 import { fitsBytes } from '../../base/text-size.js';

@@ -1,7 +1,7 @@
 import { Counters } from '../../../../lib/engine/context/counters.js';
 import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
 import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
-import { Delivery } from '../../../../lib/runtime/lifecycle/events/delivery.js';
+import { Delivery } from '../../../../lib/runtime/lifecycle/delivery.js';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
 import {
   decodeProgress,
@@ -22,7 +22,7 @@ import {
   groupHandlerName,
 } from '../../../../lib/runtime/messaging/group-messages.js';
 import { Preambles } from '../../../../lib/runtime/preambles/preambles.js';
-import { NodeListeners } from '../../../../lib/runtime/monitoring/node-listeners.js';
+import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { BroadcastQueue } from '../../../../lib/runtime/messaging/pump/broadcast-queue.js';
@@ -171,7 +171,7 @@ class Member {
     const { delivery } = this.lab;
     const message = { from: this.id, kind: Kind[name], id, body, length: body.length };
     if (!this.isByNotice) return this.lab.receive(message);
-    const notify = payload => delivery.receiveGossiped(NOTICE_ZONE, { origin: this, payload });
+    const notify = payload => delivery.incoming.receiveGossiped(NOTICE_ZONE, { origin: this, payload });
     return new Notices(this.id, { notify }).send(undefined, message.kind, id, body);
   }
 
@@ -187,7 +187,10 @@ class Member {
   /** Recorded as "g" and its sequence. */
   gossip(sequence, lane = '') {
     const bytes = new TextEncoder().encode(`g${sequence}`);
-    this.lab.delivery.receiveGossiped(lane, new BroadcastEvent(this, sequence, 1, this.id, bytes, 0, bytes.length));
+    this.lab.delivery.incoming.receiveGossiped(
+      lane,
+      new BroadcastEvent(this, sequence, 1, this.id, bytes, 0, bytes.length),
+    );
   }
 
   /** @param byPattern the last sequence of each pattern. Further fields are as on the wire. */

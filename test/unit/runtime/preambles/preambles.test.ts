@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Notices } from '../../../../lib/runtime/delivery/messages/notices.js';
-import { NodeListeners } from '../../../../lib/runtime/monitoring/node-listeners.js';
+import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 import { Preambles } from '../../../../lib/runtime/preambles/preambles.js';
 import { Kind } from '../../../../lib/runtime/messaging/messages.js';
 import { BroadcastQueue } from '../../../../lib/runtime/messaging/pump/broadcast-queue.js';

@@ -1,6 +1,6 @@
-import { Fifo } from '../../../engine/index.js';
-import type { GroupEmitter } from '../../groups/group-emitter.js';
-import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
+import { Fifo } from '../../engine/index.js';
+import type { GroupEmitter } from '../groups/group-emitter.js';
+import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 
 /** In a larger burst, the oldest events count as lost even if this node has handled them. */
 const MAX_EVENTS = 65_536;

@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
 import type { BroadcastMeta, LostMessage, MemberInfo } from '../../../../lib/runtime/index.js';
-import { NodeListeners } from '../../../../lib/runtime/monitoring/node-listeners.js';
+import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 
 const ORIGIN = { id: 'a', zone: 'z' };
 const MEMBER: MemberInfo = {

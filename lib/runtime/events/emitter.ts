@@ -1,18 +1,18 @@
-import { BroadcastEvent } from '../../../engine/index.js';
-import { GwyhQueueFullError } from '../../base/errors.js';
-import { NEST_NAMESPACE, PROBE_CHANNEL } from '../../base/reserved-names.js';
-import { APPLICATION_LANE } from '../../routing/directory/interest.js';
-import { channelOf, channelIdOf } from '../../messaging/channels/channel.js';
-import { QUIET_MS, SMALL_BYTES } from '../../messaging/pump/engine-pump.js';
-import type { Addressing } from '../../delivery/direct/audiences.js';
-import { CopyAllowance } from '../../delivery/direct/copy-allowance.js';
-import type { DirectSender } from '../../delivery/direct/direct-sender.js';
-import type { GossipSender } from '../../delivery/gossip/gossip-sender.js';
-import type { GroupEmitter } from '../../groups/group-emitter.js';
-import type { ServiceSender } from '../../groups/services/service-sender.js';
+import { BroadcastEvent } from '../../engine/index.js';
+import { GwyhQueueFullError } from '../base/errors.js';
+import { NEST_NAMESPACE, PROBE_CHANNEL } from '../base/reserved-names.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
+import { channelOf, channelIdOf } from '../messaging/channels/channel.js';
+import { QUIET_MS, SMALL_BYTES } from '../messaging/pump/engine-pump.js';
+import type { Addressing } from '../delivery/direct/audiences.js';
+import { CopyAllowance } from '../delivery/direct/copy-allowance.js';
+import type { DirectSender } from '../delivery/direct/direct-sender.js';
+import type { GossipSender } from '../delivery/gossip/gossip-sender.js';
+import type { GroupEmitter } from '../groups/group-emitter.js';
+import type { ServiceSender } from '../groups/services/service-sender.js';
 import { LoneEvents } from './lone-events.js';
-import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
-import { afterBoth, type Pacer } from '../../delivery/pacing/pacer.js';
+import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
+import { afterBoth, type Pacer } from '../delivery/pacing/pacer.js';
 
 /** Probes show how gossip spreads, so they are always gossiped. */
 const PROBE_LANE = channelIdOf(PROBE_CHANNEL);

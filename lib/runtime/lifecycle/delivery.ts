@@ -1,44 +1,31 @@
-import {
-  type BroadcastEvent,
-  type MemberEvent,
-  NODE_ID_BYTES,
-  type NodeId,
-  NOTICE_ZONE,
-  type PathState,
-  UNICAST_EXTRA_BYTES,
-} from '../../../engine/index.js';
-import { decodePreamble } from '../../preambles/preamble-codec.js';
-import { Kind } from '../../messaging/messages.js';
-import { Emitter } from './emitter.js';
-import { GossipSender } from '../../delivery/gossip/gossip-sender.js';
-import { GroupEmitter } from '../../groups/group-emitter.js';
-import { GroupReceiver } from '../../groups/member/group-receiver.js';
-import { ANSWER_KINDS, GroupSender } from '../../groups/owner/group-sender.js';
-import { KnownGroups } from '../../groups/base/known-groups.js';
-import { type LossListener, LostEvents } from '../../groups/base/lost-events.js';
-import { Heir } from '../../groups/heir.js';
-import { Witness } from '../../groups/witness.js';
-import { ServiceEmitter } from '../../groups/services/service-emitter.js';
-import { Pacer } from '../../delivery/pacing/pacer.js';
-import { decodeProgress, EventsDecoder, Flag } from '../../delivery/messages/direct-messages.js';
-import { decodePositions } from '../../delivery/messages/positions-messages.js';
-import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
-import { DirectReceiver } from '../../delivery/receiving/direct-receiver.js';
-import { DirectSender } from '../../delivery/direct/direct-sender.js';
-import { ReplicaOutcomes } from '../../groups/services/replica-outcomes.js';
-import { ServiceOrder } from '../../groups/services/service-order.js';
-import { ServiceSender } from '../../groups/services/service-sender.js';
-import { ServiceReceiver } from '../../delivery/receiving/service-receiver.js';
-import { FailedEmitters } from '../../delivery/receiving/failed-emitters.js';
-import { FarewellFetcher } from '../../delivery/receiving/farewell-fetcher.js';
-import { FarewellKeeper } from '../../delivery/receiving/farewell-keeper.js';
-import type { Arrival } from '../../delivery/receiving/inbox.js';
-import { Notices } from '../../delivery/messages/notices.js';
-import type { WaitingDelivery } from '../../monitoring/statistics/delivery-table.js';
+import { type MemberEvent, type NodeId, type PathState, UNICAST_EXTRA_BYTES } from '../../engine/index.js';
+import { Kind } from '../messaging/messages.js';
+import { Emitter } from '../events/emitter.js';
+import { IncomingMessages } from '../events/incoming-messages.js';
+import { GossipSender } from '../delivery/gossip/gossip-sender.js';
+import { GroupEmitter } from '../groups/group-emitter.js';
+import { GroupReceiver } from '../groups/member/group-receiver.js';
+import { ANSWER_KINDS, GroupSender } from '../groups/owner/group-sender.js';
+import { KnownGroups } from '../groups/base/known-groups.js';
+import { type LossListener, LostEvents } from '../groups/base/lost-events.js';
+import { Heir } from '../groups/heir.js';
+import { Witness } from '../groups/witness.js';
+import { ServiceEmitter } from '../groups/services/service-emitter.js';
+import { Pacer } from '../delivery/pacing/pacer.js';
+import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
+import { DirectReceiver } from '../delivery/receiving/direct-receiver.js';
+import { DirectSender } from '../delivery/direct/direct-sender.js';
+import { ReplicaOutcomes } from '../groups/services/replica-outcomes.js';
+import { ServiceOrder } from '../groups/services/service-order.js';
+import { ServiceSender } from '../groups/services/service-sender.js';
+import { ServiceReceiver } from '../delivery/receiving/service-receiver.js';
+import { FailedEmitters } from '../delivery/receiving/failed-emitters.js';
+import { FarewellFetcher } from '../delivery/receiving/farewell-fetcher.js';
+import { FarewellKeeper } from '../delivery/receiving/farewell-keeper.js';
+import { Notices } from '../delivery/messages/notices.js';
+import type { WaitingDelivery } from '../monitoring/statistics/delivery-table.js';
 
-const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair, Kind.preamble];
-
-/** Connects the parts that deliver events on a running node, and passes them their messages. */
+/** Connects the parts that deliver events on a running node, and tells them of changes of members and of this node. */
 export class Delivery {
   readonly sender: DirectSender;
   readonly receiver: DirectReceiver;
@@ -47,6 +34,7 @@ export class Delivery {
   readonly groupReceiver: GroupReceiver;
   readonly services: ServiceEmitter;
   readonly emitter: Emitter;
+  readonly incoming: IncomingMessages;
   readonly groupSender: GroupSender;
   readonly heir: Heir;
   readonly farewells: FarewellFetcher;
@@ -58,13 +46,12 @@ export class Delivery {
   private readonly pacer: Pacer;
   private readonly notices: Notices;
   private readonly failedEmitters: FailedEmitters;
-  private readonly decoder = new EventsDecoder();
 
   constructor(private readonly parts: DeliveryParts & LossListener) {
     const { settings, messenger } = parts;
     const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;
     this.notices = new Notices(messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
-      this.dispatch(carrier.origin.id, kind, id, body, carrier, true),
+      this.incoming.receive(carrier.origin.id, kind, id, body, carrier, true),
     );
     const isHandling = (): boolean =>
       this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||
@@ -97,9 +84,8 @@ export class Delivery {
     this.receiver = new DirectReceiver(parts, this.notices, this.serviceReceiver);
     this.failedEmitters = new FailedEmitters(parts, this.receiver);
     this.farewells = new FarewellFetcher(parts, this.receiver, new FarewellKeeper(parts));
-    messenger.on(DIRECT_KINDS, ({ from, via, kind, id, body }) =>
-      this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
-    );
+    const { notices, receiver, failedEmitters, farewells, order } = this;
+    this.incoming = new IncomingMessages(parts, { notices, sender, receiver, failedEmitters, farewells, order });
     messenger.on(ANSWER_KINDS, message => {
       this.groupSender.receive(message);
       if (message.kind === Kind.groupRefused) this.services.wake();
@@ -194,11 +180,6 @@ export class Delivery {
     this.giveUpEvents();
   }
 
-  receiveGossiped(lane: string, event: BroadcastEvent): void {
-    if (lane !== NOTICE_ZONE) return this.receiver.receiveGossiped(lane, event);
-    this.notices.receive(event);
-  }
-
   ready(now: number): void {
     this.parts.interest.announce(now);
     this.groups.profilesAtJoin.ready(now);
@@ -247,63 +228,5 @@ export class Delivery {
     this.groups.memberChanged(id);
     this.services.memberChanged(id);
     this.groupSender.wake();
-  }
-
-  /** @param isByNotice whether gossip has carried the message. */
-  private dispatch(
-    from: NodeId,
-    kind: number,
-    id: number,
-    body: Uint8Array | undefined,
-    arrival: Arrival,
-    isByNotice: boolean,
-  ): void {
-    const { engine, scheduler } = this.parts;
-    if (body === undefined) return engine.counters.drop('message_refused');
-    const now = scheduler.now();
-    switch (kind) {
-      case Kind.events: {
-        const message = this.decoder.decode(id, body);
-        if (message === undefined) return this.dropMalformed();
-        if (!(message.flags & (Flag.farewell | Flag.late))) this.failedEmitters.heard(from, message.count > 0, now);
-        return this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
-      }
-      case Kind.eventProgress: {
-        const progress = decodeProgress(body);
-        if (progress === undefined) return this.dropMalformed();
-        this.sender.receive(from, progress, now);
-        return this.order.listenerReported();
-      }
-      case Kind.eventPositions: {
-        const message = decodePositions(from, body, now);
-        if (message === undefined) return this.dropMalformed();
-        if (message.type === 'repairRequest') return this.failedEmitters.sendRepair(from, message, now);
-        if (message.type === 'joinQuery' || message.type === 'joinAnswer')
-          return this.failedEmitters.joinTimes.receive(from, message, now);
-        if (message.type === 'summary' && isByNotice) this.failedEmitters.heardSummary(from, message);
-        if (message.type === 'referral') return this.farewells.receiveReferral(message, now);
-        return this.receiver.receivePositions(from, message, isByNotice, now);
-      }
-      case Kind.preamble: {
-        const preamble = decodePreamble(body);
-        if (preamble === undefined) return this.dropMalformed();
-        const origin = this.parts.messenger.identify(preamble.origin ?? from);
-        return this.parts.preambles.receive(preamble, {
-          origin,
-          hops: arrival.hops,
-          receivedFrom: arrival.receivedFrom,
-        });
-      }
-      case Kind.eventsRepair: {
-        const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
-        if (message === undefined) return this.dropMalformed();
-        const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');
-        return this.receiver.receiveRepair(origin, message, from, now);
-      }
-    }
-  }
-
-  private dropMalformed(): void {
-    this.parts.engine.counters.drop('malformed');
   }
 }
