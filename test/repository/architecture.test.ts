@@ -219,6 +219,11 @@ function reachesIntoEngine(sources: Sources): string[] {
   return Object.keys(sources).filter(file => partOf(file) !== 'engine' && pattern.test(sources[file]));
 }
 
+function wholeDeliveryParts(sources: Sources): string[] {
+  const pattern = /(?<!Pick<\s*|interface |import type \{ )\bDeliveryParts\b/;
+  return Object.keys(sources).filter(file => !file.startsWith('runtime/lifecycle/') && pattern.test(sources[file]));
+}
+
 function impureCalls(sources: Sources) {
   return matchesInEngine(sources, IMPURE);
 }
@@ -314,6 +319,12 @@ describe.each([
   ["a use of the engine's context", reachesIntoEngine, 'runtime/index.ts', "engine['context'].timers.clear();"],
   ["a write to the engine's clock", reachesIntoEngine, 'runtime/index.ts', 'engine.now = now;'],
   ["a write to the engine's counters", reachesIntoEngine, 'runtime/index.ts', 'engine.counters.broadcastsSent--;'],
+  [
+    'a class that takes all parts of delivery',
+    wholeDeliveryParts,
+    'runtime/events/emitter.ts',
+    'let parts: DeliveryParts;',
+  ],
   ["a write to another owner's state", foreignWrites, 'engine/engine.ts', 'peer.roles.isFeed = true;'],
   ['a clock, randomness or waiting in the engine', impureCalls, 'engine/engine.ts', 'Date.now();'],
 ])('%s', (_name, find, file, violation) => {

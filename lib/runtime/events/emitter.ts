@@ -23,6 +23,24 @@ const CHECKED_EVENTS = 16;
 /** Undefined for all zones. */
 type Zones = readonly string[] | undefined;
 
+type EmitterParts = Pick<
+  DeliveryParts,
+  | 'deliver'
+  | 'directory'
+  | 'engine'
+  | 'interest'
+  | 'join'
+  | 'joinState'
+  | 'messenger'
+  | 'meters'
+  | 'pump'
+  | 'queue'
+  | 'scheduler'
+  | 'settings'
+  | 'undelivered'
+  | 'unhandled'
+>;
+
 /**
  * Takes each event of this node: gossips it or sends it directly, passes it to the groups, and asks the pacer whether
  * to wait.
@@ -34,7 +52,7 @@ export class Emitter {
   private ownSequence = 0;
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: EmitterParts,
     private readonly pacer: Pacer,
     private readonly direct: DirectSender,
     private readonly gossip: GossipSender,

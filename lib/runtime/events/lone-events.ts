@@ -21,7 +21,7 @@ export class LoneEvents {
   private readonly events = new Fifo<LoneEvent>();
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: Pick<DeliveryParts, 'engine' | 'joinState'>,
     private readonly groups: GroupEmitter,
   ) {}
 

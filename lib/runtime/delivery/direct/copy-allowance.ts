@@ -1,4 +1,4 @@
-import type { DeliveryParts } from '../messages/delivery-parts.js';
+import type { GwyhEngine } from '../../../engine/index.js';
 import type { Audience } from './audiences.js';
 
 /** Up to this many listeners, an emitter sends the copies at any rate. */
@@ -36,7 +36,7 @@ export class CopyAllowance {
   /** Set while the link counts as thin: when this period began, and what copies would have cost since. */
   private thin: { readonly since: number; bytes: number } | undefined;
 
-  constructor(private readonly engine: DeliveryParts['engine']) {}
+  constructor(private readonly engine: Pick<GwyhEngine, 'unicast'>) {}
 
   /** Counts an event, and returns whether the emitter should send each listener a copy. */
   admits(audience: Audience, payloadBytes: number, now: number): boolean {

@@ -2,8 +2,10 @@ import { type NodeId, NOTICE_ZONE } from '../../../engine/index.js';
 import { Supports } from '../../routing/directory/features.js';
 import { Kind } from '../../messaging/messages.js';
 import { type Batch, contentOf, forEachTopic, splitBatch } from '../log/batch.js';
+import type { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
 import { type Position, Positions } from '../log/topic.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeEvents, Flag } from '../messages/direct-messages.js';
 import { encodeOrigin, encodePart, type FarewellPart, UNNOTICED_MS } from '../messages/farewell-messages.js';
 import {
@@ -13,8 +15,8 @@ import {
   settledIdOf,
   shortIdOf,
 } from '../messages/positions-messages.js';
+import type { Notices } from '../messages/notices.js';
 import type { Audiences, Standing } from './audiences.js';
-import type { ListenerHost } from './listener-sender.js';
 
 /** Events of this last time are repeated for members that have joined unnoticed, up to these bytes. */
 const RECENT_MS = 3_000;
@@ -42,6 +44,12 @@ const LISTED_MS = UNNOTICED_MS + 10_000;
 /** The topics that a referral names for members of earlier releases. */
 const REFERRED_TOPICS = 4;
 
+interface FarewellHost {
+  readonly parts: Pick<DeliveryParts, 'directory' | 'engine' | 'messenger' | 'preambles' | 'scheduler'>;
+  readonly notices: Notices;
+  readonly log: EventLog;
+}
+
 /**
  * A closing emitter leaves each lane's last events behind, for the listeners that it has not reached or not heard of.
  * Positions stand in for the earlier events, so that a listener that lacks one raises `missed`.
@@ -54,7 +62,7 @@ export class Farewell {
   private sentAt = 0;
 
   constructor(
-    private readonly host: ListenerHost,
+    private readonly host: FarewellHost,
     private readonly audiences: Audiences,
   ) {}
 

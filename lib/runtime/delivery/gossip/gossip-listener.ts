@@ -21,6 +21,8 @@ const RECOVERY_MS = 3_000;
 /** Earlier releases do not say how many events wait for handlers. They keep at least so many. */
 const ASSUMED_WAITING = 32;
 
+export type GossipListenerParts = Pick<DeliveryParts, 'engine' | 'labels' | 'leftBehind' | 'pump'>;
+
 /** A listener of one lane's gossiped events, as far as its reports show. Times are monotonic ms. */
 export class GossipListener extends PacedListener {
   /** The sequence from which its backlog could overflow an outbox or the repair caches. */
@@ -41,7 +43,7 @@ export class GossipListener extends PacedListener {
   constructor(
     readonly member: Recipient,
     private readonly ledger: Ledger,
-    private readonly parts: DeliveryParts,
+    private readonly parts: GossipListenerParts,
   ) {
     super({ parts });
   }

@@ -18,7 +18,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { Notices } from '../messages/notices.js';
 import type { Pacer } from '../pacing/pacer.js';
 import { GossipLane } from './gossip-lane.js';
-import { GossipListener, POLL_MS } from './gossip-listener.js';
+import { GossipListener, type GossipListenerParts, POLL_MS } from './gossip-listener.js';
 import { LateWarnings } from './late-warnings.js';
 import { ToolPolls } from './tool-polls.js';
 
@@ -31,6 +31,8 @@ const FORGET_LEFT_BEHIND_MS = 30_000;
  * empty.
  */
 const BURST_SHARE = 1 / 4;
+
+type GossipSenderParts = Pick<DeliveryParts, 'preambles' | 'queue' | 'scheduler'> & GossipListenerParts;
 
 /** Gossips this node's events, and follows their listeners. See docs/internals/protocol/flow-control.md. */
 export class GossipSender {
@@ -50,7 +52,7 @@ export class GossipSender {
   private heldFor: GossipListener | undefined;
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: GossipSenderParts,
     private readonly direct: DirectSender,
     private readonly notices: Notices,
     private readonly pacer: Pacer,

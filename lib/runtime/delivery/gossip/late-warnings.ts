@@ -1,7 +1,7 @@
 import { Fifo, put, Timer } from '../../../engine/index.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { Lane } from '../log/lane.js';
-import type { DeliveryParts } from '../messages/delivery-parts.js';
+import type { Scheduler } from '../../messaging/scheduler.js';
 import { encodeEvents, Flag, QUEUED } from '../messages/direct-messages.js';
 import { LATE_IN_QUEUE_MS } from '../messages/late-budget.js';
 import type { Notices } from '../messages/notices.js';
@@ -27,7 +27,7 @@ export class LateWarnings {
   private ticks = 0;
 
   constructor(
-    private readonly scheduler: DeliveryParts['scheduler'],
+    private readonly scheduler: Scheduler,
     private readonly notices: Notices,
     private readonly isConnected: () => boolean,
   ) {}

@@ -15,7 +15,7 @@ export class ToolPolls {
   private readonly timer = new Timer(() => this.repeat());
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: Pick<DeliveryParts, 'engine' | 'pump' | 'scheduler'>,
     private readonly audiences: Audiences,
   ) {}
 

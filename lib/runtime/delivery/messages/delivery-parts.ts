@@ -10,7 +10,7 @@ import type { LeftBehindWarnings } from '../../monitoring/warnings/left-behind-w
 import type { UndeliveredWarnings } from '../../monitoring/warnings/undelivered-warnings.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 
-/** What delivery needs from its node. */
+/** What a node offers to delivery. Only the wiring takes all of it: each class picks what it uses. */
 export interface DeliveryParts extends MessagingParts {
   readonly pump: EnginePump;
   readonly interest: OwnInterest;

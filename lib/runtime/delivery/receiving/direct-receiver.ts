@@ -15,11 +15,13 @@ import type { Notices } from '../messages/notices.js';
 import type { Farewell, Fence, Greeting, Summary } from '../messages/positions-messages.js';
 import type { Arrival, Inbox } from './inbox.js';
 import type { ServiceReceiver } from './service-receiver.js';
-import { Source, type SourceHost } from './source.js';
+import { Source, type SourceHost, type SourceParts } from './source.js';
 import { TICK_MS } from './ticks.js';
 
 /** Departed emitters whose sequences are kept, so that nothing is delivered twice if one returns. */
 const MAX_DEPARTED = 4_096;
+
+type DirectReceiverParts = Pick<DeliveryParts, 'messageLost' | 'scheduler'> & SourceParts;
 
 /** Passes the events of other nodes to the `Source` of their emitter and lane, and bounds the memory of all sources. */
 export class DirectReceiver implements SourceHost {
@@ -31,7 +33,7 @@ export class DirectReceiver implements SourceHost {
   private readonly timer = new Timer(() => this.tick());
 
   constructor(
-    readonly parts: DeliveryParts,
+    readonly parts: DirectReceiverParts,
     readonly notices: Notices,
     readonly service: ServiceReceiver,
   ) {}

@@ -27,6 +27,11 @@ interface Fetch {
   readonly timer: Timer;
 }
 
+type FetcherParts = Pick<
+  DeliveryParts,
+  'engine' | 'interest' | 'join' | 'messenger' | 'missed' | 'preambles' | 'scheduler'
+>;
+
 /**
  * Follows a closing emitter's referral if that names this node as lacking events, or if the emitter may not have known
  * what this node wants. That is so only after this node has joined or added a pattern, or after the two were cut off from
@@ -46,7 +51,7 @@ export class FarewellFetcher {
   private unnoticedUntil = 0;
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: FetcherParts,
     private readonly receiver: DirectReceiver,
     private readonly keeper: FarewellKeeper,
   ) {

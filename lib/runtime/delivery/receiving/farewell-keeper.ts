@@ -23,7 +23,7 @@ export class FarewellKeeper {
   private bytes = 0;
   private readonly timer = new Timer(now => this.expire(now));
 
-  constructor(private readonly parts: DeliveryParts) {
+  constructor(private readonly parts: Pick<DeliveryParts, 'engine' | 'messenger' | 'scheduler' | 'settings'>) {
     parts.messenger.on([Kind.farewellRequest], ({ from, body }) => this.send(from, decodeOrigin(body)));
   }
 

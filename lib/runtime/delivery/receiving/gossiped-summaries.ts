@@ -39,7 +39,7 @@ export class GossipedSummaries {
   private readonly silent = new WeakSet<Inbox>();
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: Pick<DeliveryParts, 'directory' | 'engine' | 'messenger' | 'scheduler'>,
     private readonly notices: Notices,
     private readonly host: SummariesHost,
   ) {}

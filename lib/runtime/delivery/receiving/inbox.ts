@@ -46,6 +46,8 @@ interface FencedEvent {
   readonly offset: number;
 }
 
+export type InboxParts = Pick<DeliveryParts, 'deliver' | 'engine' | 'isOrdered' | 'missed' | 'settings'>;
+
 /**
  * Merges what one emitter sends in one lane, directly and by gossip, into the order of emission. A direct message names the
  * gossiped event that it comes `after`, and a fence names the direct event that the next gossiped ones follow.
@@ -100,7 +102,7 @@ export class Inbox {
   constructor(
     readonly id: NodeId,
     readonly lane: string,
-    private readonly parts: DeliveryParts,
+    private readonly parts: InboxParts,
     private readonly service: ServiceReceiver,
   ) {
     this.identity = { id, zone: undefined };

@@ -17,7 +17,7 @@ export class JoinTimes {
   private readonly queries = new Map<NodeId, Timer>();
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: Pick<DeliveryParts, 'directory' | 'interest' | 'messenger' | 'scheduler'>,
     private readonly onKnown: (id: NodeId) => void,
   ) {}
 

@@ -14,6 +14,8 @@ const REPORT_TICKS = 100 / TICK_MS;
 /** After a poll, the end of the handlers' work is reported if it comes within this time. */
 const BUSY_TICKS = 2_000 / TICK_MS;
 
+export type ReportsParts = Pick<DeliveryParts, 'handlerLoad' | 'messenger'>;
+
 /** Tells an emitter how far one of its lanes has been delivered here, and how much room the handlers have. */
 export class ProgressReports {
   /** The way that the emitter's last message came. A notice means that the direct path may be cut. */
@@ -33,7 +35,7 @@ export class ProgressReports {
   /** @param onLimiting called after a report that `reviewHandlers()` must follow up. */
   constructor(
     private readonly inbox: Inbox,
-    private readonly parts: DeliveryParts,
+    private readonly parts: ReportsParts,
     private readonly notices: Notices,
     private readonly onLimiting: () => void,
   ) {}

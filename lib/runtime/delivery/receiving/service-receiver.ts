@@ -26,7 +26,7 @@ export class ServiceReceiver {
 
   /** @param deliveredFrom the sequence up to which no further event of an emitter will be delivered, if any is. */
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: Pick<DeliveryParts, 'engine' | 'handlers' | 'messenger' | 'missed'>,
     deliveredFrom: (emitter: NodeId) => number | undefined,
   ) {
     const { messenger } = parts;

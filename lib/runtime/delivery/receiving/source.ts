@@ -15,9 +15,9 @@ import {
   type Summary,
 } from '../messages/positions-messages.js';
 import { HeldRequests } from './held-requests.js';
-import { type Arrival, Inbox } from './inbox.js';
+import { type Arrival, Inbox, type InboxParts } from './inbox.js';
 import { LateWatch } from './late-watch.js';
-import { ProgressReports } from './progress-reports.js';
+import { ProgressReports, type ReportsParts } from './progress-reports.js';
 import type { ServiceReceiver } from './service-receiver.js';
 import { TICK_MS } from './ticks.js';
 
@@ -32,8 +32,10 @@ const FAILED_TICKS = 3_000 / TICK_MS;
 /** The same if the emitter only may be holding events back. If it is cut off, it may return with them. */
 const OPEN_TICKS = 25_000 / TICK_MS;
 
+export type SourceParts = Pick<DeliveryParts, 'directory' | 'interest' | 'leftBehind'> & InboxParts & ReportsParts;
+
 export interface SourceHost {
-  readonly parts: DeliveryParts;
+  readonly parts: SourceParts;
   readonly notices: Notices;
   readonly service: ServiceReceiver;
   /** Starts and stops the calls of `tick()`. */

@@ -14,7 +14,7 @@ const MAX_REPLICAS = 1_024;
 export class DownReplicas {
   private readonly replicas = new Map<NodeId, { zone: string; isSkipped: boolean }>();
 
-  constructor(private readonly parts: DeliveryParts) {
+  constructor(private readonly parts: Pick<DeliveryParts, 'directory' | 'engine' | 'messenger'>) {
     const { messenger } = parts;
     messenger.on([Kind.eventsSkippedAck], ({ from }) => messenger.isLive(from) && this.replicas.delete(from));
   }

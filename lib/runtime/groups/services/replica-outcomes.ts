@@ -4,7 +4,7 @@ import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import type { ServiceEntry } from '../../delivery/log/service-entry.js';
-import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
+import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 import {
   decodeOutcome,
   decodeStatus,
@@ -45,7 +45,7 @@ class Replica extends WindowedConsumer {
 
   constructor(
     readonly id: NodeId,
-    parts: DeliveryParts,
+    parts: MessagingParts,
     budget: MemoryBudget,
     private readonly receiver: ServiceReceiver,
   ) {
@@ -95,7 +95,7 @@ export class ReplicaOutcomes {
   private readonly checkTimer = new Timer(() => this.check());
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: MessagingParts,
     private readonly pacer: Pacer,
     private readonly budget: MemoryBudget,
     private readonly receiver: ServiceReceiver,

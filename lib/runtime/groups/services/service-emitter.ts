@@ -9,7 +9,7 @@ import type { GroupSender } from '../owner/group-sender.js';
 import type { Destination } from '../base/known-groups.js';
 import type { LostEvents } from '../base/lost-events.js';
 import { ServiceEvent, type ServiceEventHost } from './service-event.js';
-import { type Recipients, ServiceRecipients } from './service-recipients.js';
+import { type Recipients, ServiceRecipients, type RecipientsParts } from './service-recipients.js';
 import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
 import { DownReplicas } from './down-replicas.js';
 import type { ServiceSender } from './service-sender.js';
@@ -34,6 +34,8 @@ interface Waiting extends Account {
   isSending: boolean;
 }
 
+type ServiceEmitterParts = Pick<DeliveryParts, 'meters' | 'scheduler' | 'settings'> & RecipientsParts;
+
 /**
  * Decides when an event for one service leaves. Its plain handlers get it from the log, and its groups a copy each.
  * See "Events for one service" in docs/internals/protocol/direct-events.md.
@@ -48,7 +50,7 @@ export class ServiceEmitter implements ServiceEventHost {
   private readonly reviewTimer = new Timer(now => this.review(now));
 
   constructor(
-    readonly parts: DeliveryParts,
+    readonly parts: ServiceEmitterParts,
     private readonly groups: GroupEmitter,
     private readonly sender: GroupSender,
     private readonly replicas: ServiceSender,

@@ -12,7 +12,7 @@ import type { ServiceAddress } from '../../delivery/log/topic.js';
 const MAX_NAMED = 4;
 
 export interface ServiceEventHost {
-  readonly parts: DeliveryParts;
+  readonly parts: Pick<DeliveryParts, 'labels' | 'messenger' | 'meters' | 'scheduler'>;
   readonly lost: LostEvents;
   expire(event: ServiceEvent): void;
   returned(event: ServiceEvent): void;

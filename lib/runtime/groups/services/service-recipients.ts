@@ -45,6 +45,11 @@ export interface Recipients {
   readonly unsupported: readonly NodeId[];
 }
 
+export type RecipientsParts = Pick<
+  DeliveryParts,
+  'directory' | 'engine' | 'handlers' | 'labels' | 'messenger' | 'unhandled'
+>;
+
 /** Looks up who handles an event for one service, in the members' profiles and the known groups. */
 export class ServiceRecipients {
   /** Whether this node has emitted an event for one service. */
@@ -55,7 +60,7 @@ export class ServiceRecipients {
   private absence: { service: string; until: number; text: string | undefined } | undefined;
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: RecipientsParts,
     private readonly known: KnownGroups,
     private readonly down: DownReplicas,
   ) {}

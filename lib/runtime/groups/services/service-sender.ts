@@ -23,6 +23,8 @@ interface HeldOwnEvent {
   readonly deliver: () => void;
 }
 
+type ServiceSenderParts = Pick<DeliveryParts, 'directory' | 'handlerLoad' | 'messenger' | 'scheduler' | 'settings'>;
+
 /** Puts the events for one service into the log, for the audience of its replicas. They are never gossiped. */
 export class ServiceSender {
   /** The sequence of the last event that this node's own handlers were passed. */
@@ -33,7 +35,7 @@ export class ServiceSender {
   private readonly retryTimer = new Timer(() => this.deliverOwnEvents());
 
   constructor(
-    private readonly parts: DeliveryParts,
+    private readonly parts: ServiceSenderParts,
     private readonly direct: DirectSender,
     private readonly pacer: Pacer,
     readonly outcomes: ReplicaOutcomes,

@@ -12,7 +12,7 @@ const READY_MS = 1_000;
 export class StartingReplicas {
   private readonly copiedAt = new Map<NodeId, number>();
 
-  constructor(private readonly parts: DeliveryParts) {}
+  constructor(private readonly parts: Pick<DeliveryParts, 'directory' | 'messenger'>) {}
 
   count(now: number): number {
     return [...this.copiedAt.values()].filter(at => now < at + READY_MS).length;
