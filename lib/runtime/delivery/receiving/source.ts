@@ -14,8 +14,9 @@ import {
   settledIdOf,
   type Summary,
 } from '../messages/positions-messages.js';
+import { ForeignRepairs } from './foreign-repairs.js';
 import { HeldRequests } from './held-requests.js';
-import { type Arrival, Inbox, type InboxParts } from './inbox.js';
+import { type Arrival, Inbox, type InboxParts, type InboxState } from './inbox.js';
 import { LateWatch } from './late-watch.js';
 import { ProgressReports, type ReportsParts } from './progress-reports.js';
 import type { ServiceReceiver } from './service-receiver.js';
@@ -51,14 +52,36 @@ interface OpenGreeting extends Pick<Greeting, 'knownEpoch' | 'after'> {
 }
 
 /**
+ * What a source waits for: one of the inbox's states, or one of these two.
+ *
+ * - `awaitingRepair` replaces `awaitingDirect` if the events are known from another listener's summary, so that the emitter
+ *   counts as failed.
+ * - `greeted` replaces `complete` while a greeting is unanswered.
+ *
+ * The state follows from the inbox's sequences. A gap opens in `Inbox.expect()`, closes in `addBatch()`, and is given up in
+ * `giveUp()`.
+ */
+type SourceState = InboxState | 'awaitingRepair' | 'greeted';
+
+/**
+ * How a direct message fits what has arrived.
+ *
+ * - `next`: it continues or repeats that, or the emitter has nothing earlier.
+ * - `afterGap`: an earlier message is missing. The emitter is asked to retransmit.
+ * - `oldEpoch`: events for this node's new patterns may be missing. The emitter starts over once it has the profile.
+ */
+type Continuity = 'next' | 'afterGap' | 'oldEpoch';
+
+/**
  * One lane of one emitter, as a listener sees it. Decides what enters the inbox, and when to give up what does not
- * come.
+ * come. See "The states of a source" in docs/internals/architecture.md.
  */
 export class Source {
   readonly inbox: Inbox;
   readonly reports: ProgressReports;
   private readonly requests = new HeldRequests();
   private readonly lateWatch: LateWatch;
+  private readonly foreignRepairs: ForeignRepairs;
   private greeting: OpenGreeting | undefined;
   /** The epoch of the profile that the emitter was last sent because it used an older one. */
   private sentEpoch = -1;
@@ -66,10 +89,6 @@ export class Source {
   private beforeFarewell = 0;
   /** What the inbox expected after the last summary. While it expects no more than that, the emitter counts as failed. */
   private expectedBySummary = -1;
-  /** The last event for this node's service that is known to exist. */
-  private expectedForService = 0;
-  /** What had arrived before the first repair from another service. Such a repair leaves out the events for this one. */
-  private beforeForeignRepair = Infinity;
   /** How long the inbox has waited without a delivery, and its count of deliveries at the last tick. */
   private stalledTicks = 0;
   private deliveriesAtTick = 0;
@@ -81,6 +100,7 @@ export class Source {
   ) {
     this.inbox = new Inbox(id, lane, host.parts, host.service);
     this.lateWatch = new LateWatch(this.inbox);
+    this.foreignRepairs = new ForeignRepairs(this.inbox);
     this.reports = new ProgressReports(this.inbox, host.parts, host.notices, () => host.watch(this));
   }
 
@@ -108,26 +128,28 @@ export class Source {
   /** @param epoch of this node's present interest in the lane. */
   receiveEvents(message: EventsMessage, epoch: number, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { inbox, reports } = this;
-    const { flags, previous, last, count } = message;
+    const { flags, last, count } = message;
     this.lateWatch.recordMessage(message);
     if (flags & Flag.late) return this.receiveWarning(message);
     if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
     reports.way = isByNotice ? 'notice' : 'unicast';
     if (flags & Flag.behind) this.host.parts.leftBehind.leftBehind(inbox.id);
     const isPoll = count === 0;
-    if (message.epoch < epoch) {
-      // Events for the new patterns may be missing in between. The emitter starts over once it has the profile.
-      this.awaitRetransmission(message);
-      if (this.sentEpoch < epoch) this.host.parts.directory.sendOwnProfile(inbox.id);
-      this.sentEpoch = epoch;
-    } else if (previous > inbox.received && !(flags & Flag.first)) {
-      this.awaitRetransmission(message);
-      reports.requestRetransmission(isPoll);
-    } else {
-      inbox.isOpen = (flags & Flag.more) !== 0;
-      if (last > inbox.received || isPoll) inbox.addBatch(message, arrival, now);
-      if (isPoll) reports.watchHandlers();
-      if (flags & Flag.report) reports.answer();
+    switch (this.continuityOf(message, epoch)) {
+      case 'next':
+        inbox.isOpen = (flags & Flag.more) !== 0;
+        if (last > inbox.received || isPoll) inbox.addBatch(message, arrival, now);
+        if (isPoll) reports.watchHandlers();
+        if (flags & Flag.report) reports.answer();
+        break;
+      case 'afterGap':
+        this.awaitRetransmission(message);
+        reports.requestRetransmission(isPoll);
+        break;
+      case 'oldEpoch':
+        this.awaitRetransmission(message);
+        if (this.sentEpoch < epoch) this.host.parts.directory.sendOwnProfile(inbox.id);
+        this.sentEpoch = epoch;
     }
     this.update();
   }
@@ -136,10 +158,8 @@ export class Source {
   receiveRepair(message: EventsMessage, from: NodeId, now: number): void {
     const { inbox } = this;
     if (message.previous > inbox.received || message.last <= inbox.received || message.last > inbox.expected) return;
-    if (loggedServiceOf(from, this.host.parts.directory) !== this.ownService) {
-      if (this.expectedForService > inbox.received) return;
-      this.beforeForeignRepair = Math.min(this.beforeForeignRepair, inbox.received);
-    }
+    const isForeign = loggedServiceOf(from, this.host.parts.directory) !== this.ownService;
+    if (isForeign && !this.foreignRepairs.admit()) return;
     const { deliveries } = inbox;
     inbox.addBatch(message, { hops: 2, receivedFrom: from }, now);
     // Nobody warns of a slow repair, so its progress does not extend the wait.
@@ -150,7 +170,7 @@ export class Source {
   receiveGreeting({ positions, knownEpoch, sentAt, after }: Greeting, isByNotice: boolean, now: number): void {
     this.beginWait(this.readPositions(positions, false));
     // A repeated greeting is answered at once.
-    this.greeting = { knownEpoch, clockOffset: sentAt - now, after: this.greeting === undefined ? after : 0 };
+    this.setGreeting({ knownEpoch, clockOffset: sentAt - now, after: this.greeting === undefined ? after : 0 });
     this.reports.way = isByNotice ? 'notice' : 'unicast';
     this.inbox.isOpen ||= isByNotice;
     this.update();
@@ -203,7 +223,7 @@ export class Source {
     inbox.release();
     if (inbox.hasAnnouncedEvents) requests.tick();
     else requests.resetWait();
-    const isStalled = this.isWaiting && inbox.deliveries === this.deliveriesAtTick;
+    const isStalled = this.state !== 'complete' && inbox.deliveries === this.deliveriesAtTick;
     this.stalledTicks = isStalled ? this.stalledTicks + 1 : 0;
     this.deliveriesAtTick = inbox.deliveries;
     reports.countTick();
@@ -215,15 +235,18 @@ export class Source {
     }
     if (!isLive) {
       reports.stopWatchingHandlers();
-      this.greeting = undefined;
+      this.setGreeting(undefined);
     } else if ((inbox.isOpen || inbox.lacksEvents) && this.stalledTicks % ASK_AGAIN_TICKS === ASK_TICKS) {
       reports.send({ request: 'idle' });
     } else reports.reviewHandlers();
     this.update();
   }
 
-  private get isWaiting(): boolean {
-    return this.inbox.state !== 'complete' || this.greeting !== undefined;
+  private get state(): SourceState {
+    const { inbox } = this;
+    const { state } = inbox;
+    if (state === 'complete') return this.greeting === undefined ? 'complete' : 'greeted';
+    return state === 'awaitingDirect' && inbox.expected === this.expectedBySummary ? 'awaitingRepair' : state;
   }
 
   private get ownService(): string | undefined {
@@ -232,15 +255,28 @@ export class Source {
   }
 
   private maxStalledTicks(isLive: boolean): number {
-    switch (this.inbox.state) {
+    switch (this.state) {
       case 'awaitingGossip':
         return LATE_TICKS;
       case 'awaitingDirect':
-        return isLive && this.inbox.expected !== this.expectedBySummary ? LATE_TICKS : FAILED_TICKS;
+        return isLive ? LATE_TICKS : FAILED_TICKS;
+      case 'awaitingRepair':
+        return FAILED_TICKS;
       case 'open':
+      case 'greeted':
       case 'complete':
         return OPEN_TICKS;
     }
+  }
+
+  private continuityOf({ flags, epoch, previous }: EventsMessage, ownEpoch: number): Continuity {
+    if (epoch < ownEpoch) return 'oldEpoch';
+    return previous > this.inbox.received && !(flags & Flag.first) ? 'afterGap' : 'next';
+  }
+
+  /** Every change of the unanswered greeting passes here. */
+  private setGreeting(greeting: OpenGreeting | undefined): void {
+    this.greeting = greeting;
   }
 
   /** Call after each change. Does what has become possible, and asks for ticks while something is outstanding. */
@@ -249,7 +285,7 @@ export class Source {
     if (greeting !== undefined && inbox.isDue(greeting)) this.answerGreeting(greeting);
     reports.completeAnswer();
     if (!this.holdsRequests) requests.serveAll();
-    if (this.isWaiting || this.lateWatch.needsTicks || reports.isWatchingHandlers) {
+    if (this.state !== 'complete' || this.lateWatch.needsTicks || reports.isWatchingHandlers) {
       host.watch(this);
       if (inbox.heldBytes > 0) host.limitHeldBytes();
     } else {
@@ -287,18 +323,9 @@ export class Source {
     for (const { topic, sequence, at } of positions) {
       if (!this.wants(topic, at, followsGossip)) continue;
       last = Math.max(last, sequence);
-      if (topic.service !== undefined) this.expectForService(sequence);
+      if (topic.service !== undefined) this.foreignRepairs.expect(sequence);
     }
     return last;
-  }
-
-  private expectForService(sequence: number): void {
-    if (sequence <= this.expectedForService) return;
-    this.expectedForService = sequence;
-    if (sequence <= this.beforeForeignRepair) return;
-    // A repair has skipped this event, so it can no longer be delivered in order.
-    this.beforeForeignRepair = Infinity;
-    this.inbox.reportMissed('lost');
   }
 
   /** Expects the direct events up to the sequence. They get their full time, unless others are outstanding already. */
@@ -321,7 +348,7 @@ export class Source {
   private answerGreeting({ knownEpoch, clockOffset }: OpenGreeting): void {
     const { inbox } = this;
     const { interest, engine } = this.host.parts;
-    this.greeting = undefined;
+    this.setGreeting(undefined);
     const grownAt = interest.grownAt(inbox.lane, knownEpoch);
     const isFirstInterest = grownAt === interest.joinedAt;
     const first = isFirstInterest ? inbox.firstGossiped : undefined;
