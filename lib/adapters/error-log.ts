@@ -1,25 +1,28 @@
 import type { GwyhNode } from '../index.js';
+import { LogThrottle } from '../runtime/base/log-throttle.js';
+import type { WarningCode } from '../runtime/base/warning-codes.js';
+import { logOf } from '../runtime/node-internals.js';
 
 const INTERVAL_MS = 10_000;
 
 /** In characters. An error may quote a whole payload. */
 const MAX_LENGTH = 4_000;
 
-/** Logs at most one error per interval, because clients can cause them. */
+/** Logs at most one error per code and interval, because clients can cause them. */
 export class ErrorLog {
-  private loggedAt = -Infinity;
+  private readonly throttle = new LogThrottle({ now: () => this.node.clock.now() }, INTERVAL_MS);
 
   constructor(
     private readonly node: GwyhNode,
     private readonly level: 'log' | 'warn' | 'error' = 'error',
-    private readonly subject = 'errors of this adapter',
+    private readonly subject = 'errors of this kind',
   ) {}
 
-  add(message: string): void {
-    const now = this.node.clock.now();
-    if (now < this.loggedAt + INTERVAL_MS) return;
-    this.loggedAt = now;
+  add(code: WarningCode, message: string): void {
+    if (!this.throttle.admit(code)) return;
     const text = message.length > MAX_LENGTH ? `${message.slice(0, MAX_LENGTH)}...` : message;
-    this.node.logger[this.level](`${text} (Further ${this.subject} are not logged for ${INTERVAL_MS / 1_000} s.)`);
+    const line = `${text} (Further ${this.subject} are not logged for ${INTERVAL_MS / 1_000} s.)`;
+    if (this.level === 'log') logOf(this.node).log(line);
+    else logOf(this.node)[this.level](code, line);
   }
 }

@@ -358,7 +358,7 @@ export class GwyhNode {
 
   /** Where the node logs, for libraries that should log there too. */
   get logger(): GwyhLogger {
-    return this.settings.logger;
+    return this.settings.givenLogger;
   }
 
   /** Whether `start()` has bound the socket, and `close()` was not called. */

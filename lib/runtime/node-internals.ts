@@ -5,6 +5,8 @@ import { INTERNALS, type NodeInternals } from './lifecycle/internals.js';
 import { type JoinStage, JoinState } from './members/join-state.js';
 import { isVisitor } from './members/visitor.js';
 import { Meters } from './monitoring/statistics/meters.js';
+import { Log } from './base/log.js';
+import type { GwyhLogger } from './base/logger.js';
 
 export type { GapListener } from './preambles/gaps.js';
 export type { GapTracking } from './preambles/preambles.js';
@@ -27,16 +29,30 @@ export function internalsOf(node: GwyhNode): NodeInternals {
   return standIns.get(identity)!;
 }
 
+/** The log of a node, or one for another logger that has the node's `mutedWarnings`. */
+export function logOf(node: GwyhNode, target?: Pick<GwyhLogger, 'warn'>): Log {
+  const { logger } = internalsOf(node);
+  return target === undefined ? logger : logger.to(target);
+}
+
 /** A mock may have the methods by which earlier releases fed it events, or told it of losses. */
-function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent'>>): NodeInternals {
+function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'logger'>>): NodeInternals {
   let joinState: JoinState | undefined;
+  // Only a mock that something logs to needs a logger.
+  const target: GwyhLogger = {
+    log: message => mock.logger.log(message),
+    warn: message => mock.logger.warn(message),
+    error: message => mock.logger.error(message),
+  };
+  const logger = new Log(target, []);
   return {
     kind: 'stand-in',
+    logger,
     meters: new Meters(performance),
     labels: { labelOf: id => id },
     // Only a mock under a cache needs to have members and events.
     get joinState() {
-      joinState ??= followJoin(mock);
+      joinState ??= followJoin(mock, logger);
       return joinState;
     },
     connectivity: undefined,
@@ -69,10 +85,10 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent'>>): 
   };
 }
 
-function followJoin(mock: Mock): JoinState {
+function followJoin(mock: Mock, logger: Log): JoinState {
   const state = new JoinState(
     { isReady: () => mock.isReady, findInstance: () => mock.members().find(member => !isVisitor(member))?.id },
-    new ListenerList<JoinStage, JoinStage>(error => mock.logger.error(String(error))),
+    new ListenerList<JoinStage, JoinStage>(error => logger.error('GWYH_EVENT_LISTENER_FAILED', String(error))),
   );
   state.readinessChanged(mock.isReady);
   mock.on('ready', () => state.readinessChanged(true));

@@ -18,9 +18,13 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   },
   testing: { parts: ['cache', 'runtime', 'engine'], packages: /^@nestjs\/(common|core)$/ },
   nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
+  warnings: { parts: ['runtime'], packages: /^$/ },
   overview: { parts: ['runtime'], packages: /^$/ },
   dashboard: { parts: ['runtime', 'overview'], packages: /^(node:.*|cytoscape)$/ },
-  cli: { parts: ['index.ts', 'runtime', 'cache', 'overview', 'dashboard'], packages: /^(node:.*|commander|dotenv)$/ },
+  cli: {
+    parts: ['index.ts', 'runtime', 'cache', 'overview', 'dashboard', 'warnings'],
+    packages: /^(node:.*|commander|dotenv)$/,
+  },
   'index.ts': { parts: ['nest', 'runtime'], packages: /^$/ },
 };
 
@@ -259,15 +263,25 @@ it('the command line and the dashboard import only entry points and a few helper
       'overview/index.ts',
       'overview/views.ts',
       'dashboard/index.ts',
+      'warnings/catalogue.ts',
+      'warnings/entry.ts',
     ]),
   );
 });
 
-it('the adapters import only the entry point and one helper', () => {
+it('the adapters import only the entry point and a few helpers', () => {
   const targets = importsOf(library)
     .filter(({ file, target, isPackage }) => partOf(file) === 'adapters' && !isPackage && partOf(target) !== 'adapters')
     .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(new Set(['index.ts', 'runtime/base/identity.ts']));
+  expect(new Set(targets)).toEqual(
+    new Set([
+      'index.ts',
+      'runtime/base/identity.ts',
+      'runtime/base/log-throttle.ts',
+      'runtime/base/warning-codes.ts',
+      'runtime/node-internals.ts',
+    ]),
+  );
 });
 
 it('no file reads a private field of a node, or has a node as the key of a map', () => {
@@ -283,7 +297,9 @@ it('the cache imports only the entry point and a few helpers', () => {
     new Set([
       'runtime/index.ts',
       'runtime/node-internals.ts',
+      'runtime/base/log.ts',
       'runtime/base/log-throttle.ts',
+      'runtime/base/warning-codes.ts',
       'runtime/base/identity.ts',
       'runtime/base/handler-enclosure.ts',
       'runtime/base/is-promise.ts',

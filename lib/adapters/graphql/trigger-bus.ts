@@ -1,6 +1,7 @@
 import { decodeEvent, encodeEvent, type GwyhChannel, GwyhEncodeError, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import { compileGlob } from './glob.js';
+import { logOf } from '../../runtime/node-internals.js';
 
 export type BusEvent = ReturnType<typeof decodeEvent>;
 
@@ -34,7 +35,9 @@ export class TriggerBus {
   publish(trigger: string, prepare: () => Omit<BusEvent, 'pattern'>): Promise<void> {
     const sending = this.send(trigger, prepare);
     // Code written for the in-memory PubSub rarely awaits it.
-    sending.catch((error: Error) => this.errors.add(`A GraphQL event was not sent. ${error?.message}`));
+    sending.catch((error: Error) =>
+      this.errors.add('GWYH_GRAPHQL_PUBLISH_FAILED', `A GraphQL event was not sent. ${error?.message}`),
+    );
     return sending;
   }
 
@@ -74,8 +77,9 @@ export class TriggerBus {
       const bytes = encodeEvent(trigger, data, metadata, { maxBytes, payloads: 'lenient' });
       this.payloads = 'lenient';
       const problem = error.message.replace(/^Cannot emit /, '');
-      this.node.logger.warn(
-        `A GraphQL event was sent as JSON would send it, which loses a part. ${problem}. Logged once.`,
+      logOf(this.node).warn(
+        'GWYH_GRAPHQL_PAYLOAD_LOSSY',
+        `A GraphQL event could not be serialized intact, and was sent as JSON would send it. ${problem}. Logged once.`,
       );
       return bytes;
     }
@@ -95,7 +99,10 @@ export class TriggerBus {
     try {
       await listener(event);
     } catch (error) {
-      this.errors.add(`A subscriber to GraphQL events threw: ${error instanceof Error ? error.stack : String(error)}`);
+      this.errors.add(
+        'GWYH_GRAPHQL_SUBSCRIBER_FAILED',
+        `A subscriber to GraphQL events threw: ${error instanceof Error ? error.stack : String(error)}`,
+      );
     }
   }
 }

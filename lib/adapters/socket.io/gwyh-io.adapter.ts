@@ -4,6 +4,7 @@ import { IoAdapter } from '@nestjs/platform-socket.io';
 import { GwyhNode } from '../../index.js';
 import { createAdapter, type GwyhAdapterOptions, keyOfServer, resolveAdapterOptions } from './create-adapter.js';
 import { runningDisconnectHooks, trackDisconnectHooks } from './disconnect-hooks.js';
+import { logOf } from '../../runtime/node-internals.js';
 
 /**
  * The options of `GwyhIoAdapter`.
@@ -62,7 +63,8 @@ export class GwyhIoAdapter extends IoAdapter {
     await Promise.race([Promise.all(running), new Promise(resolve => (timer = setTimeout(resolve, requestsTimeout)))]);
     clearTimeout(timer);
     if (running.size === 0) return;
-    this.node.logger.warn(
+    logOf(this.node).warn(
+      'GWYH_SOCKETIO_DISCONNECT_RUNNING',
       `Shutdown continues while ${running.size} calls of handleDisconnect() are still running after ${requestsTimeout} ms. ` +
         'If they need longer, raise "requestsTimeout".',
     );

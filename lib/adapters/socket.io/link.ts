@@ -1,5 +1,6 @@
 import type { LastOperation, OperationName } from './messages.js';
 import type { QuestionObserver } from './question.js';
+import type { ErrorLog } from '../error-log.js';
 
 /** What recovery uses of `ServerLink`. */
 export interface Link {
@@ -8,5 +9,5 @@ export interface Link {
   askSenders(timeoutMs: number, onEnd: (error: Error | undefined) => void): void;
   ownLastOperation(): LastOperation[];
   hasOnlyCurrentServers(): Promise<boolean>;
-  readonly errors: { add(message: string): void };
+  readonly errors: Pick<ErrorLog, 'add'>;
 }

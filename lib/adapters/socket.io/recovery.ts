@@ -457,6 +457,7 @@ export class Recovery {
     const level = reason === 'unknownSession' || reason === 'removed' ? 'log' : 'warn';
     const log = (this.failureLogs[reason] ??= new ErrorLog(this.node, level, 'clients with this reason'));
     log.add(
+      'GWYH_SOCKETIO_RECOVERY_FAILED',
       `A socket.io client was not recovered (${reason}, ${++this.stats[reason]} so far). ${EXPLANATIONS[reason]}`,
     );
   }

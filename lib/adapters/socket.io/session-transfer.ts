@@ -116,7 +116,10 @@ export class SessionTransfer {
     // The empty first part arrives quickly, and makes returning clients wait for the rest.
     for (const part of this.split(snapshot, [new Uint8Array()])) {
       this.link.tell('handOver', NO_NAMESPACE, part, ({ message }) =>
-        this.link.errors.add(`The sessions of this server's clients did not reach the other instances. ${message}`),
+        this.link.errors.add(
+          'GWYH_SOCKETIO_SESSIONS_NOT_SENT',
+          `The sessions of this server's clients did not reach the other instances. ${message}`,
+        ),
       );
     }
   }

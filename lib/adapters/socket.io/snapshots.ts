@@ -76,7 +76,7 @@ export class Snapshots {
     private readonly lent: LentPackets,
     private readonly maxBytes: number,
   ) {
-    this.errors = new ErrorLog(node, 'error', 'errors of this kind');
+    this.errors = new ErrorLog(node);
   }
 
   /** One session with the packets that it missed, for the server that its client has returned to. */
@@ -281,6 +281,7 @@ export class Snapshots {
       return [encodeMessage('item', record, this.maxBytes)];
     } catch (error) {
       this.errors.add(
+        'GWYH_SOCKETIO_DATA_INVALID',
         `A client cannot recover on another instance, because its socket.data cannot be sent. ${(error as Error).message}`,
       );
       if (failure === 'invalidData') return [];

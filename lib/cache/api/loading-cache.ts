@@ -236,7 +236,7 @@ export class LoadingCache implements Subscriber, LoadParts {
 
   private warnOfObjectInKey(key: string): void {
     this.client.warn(
-      'key',
+      'GWYH_CACHE_KEY_OBJECT',
       `The cache key ${quoteKey(key)} was built from an object, so calls with different objects get the same value. ` +
         "Build the key from the object's properties, or with JSON.stringify().",
     );

@@ -1,4 +1,5 @@
-import type { GwyhLogger, GwyhNode } from '../../runtime/index.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import type { Log } from '../../runtime/base/log.js';
 import { LogThrottle } from '../../runtime/base/log-throttle.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
@@ -7,7 +8,7 @@ const CAUSES = {
   missed: 'The node has missed messages, which may include invalidations. Its warning "Missed ..." names the cause.',
   gap: "Another instance's invalidations never arrived. Look for a crash, a full send queue or a network fault.",
   freeze:
-    'The process stood still, and may have missed invalidations. Look for a blocked event loop, a paused or throttled ' +
+    'The process was paused, and may have missed invalidations. Look for a blocked event loop, a paused or throttled ' +
     'container, or a step of the system clock.',
   isolation: 'The node has lost its last peer or found one again, and "bypassWhenIsolated" is set.',
   unreadable: 'An invalidation could not be read. If a later release has sent it, upgrade this instance.',
@@ -42,7 +43,7 @@ export class FlushLog {
   ) {}
 
   /** @param settings of the cache, which has its own logger and so its own throttle. */
-  record(reason: FlushReason, entries: number, settings: { readonly logger: Pick<GwyhLogger, 'warn'> }): void {
+  record(reason: FlushReason, entries: number, settings: { readonly logger: Log }): void {
     // The cache of a closed node serves nothing, so it loses nothing.
     if (entries === 0 || this.node.isClosed) return;
     this.count(reason, entries, settings);
@@ -53,7 +54,7 @@ export class FlushLog {
     const message = `${CACHE_TYPES[this.topic]} flushed ${dropped} (reason: ${reason}, count: ${this.counts[reason]}). ${CAUSES[reason]}`;
     // A join is part of every deploy.
     if (reason === 'join') this.node.logger.log(message);
-    else settings.logger.warn(message);
+    else settings.logger.warn('GWYH_CACHE_FLUSHED', message);
   }
 
   private count(reason: FlushReason, entries: number, cache: object): void {

@@ -1,10 +1,4 @@
-import {
-  type CacheStatus,
-  type GwyhChannel,
-  type GwyhNode,
-  GwyhArgumentError,
-  GwyhOptionsError,
-} from '../../runtime/index.js';
+import { type CacheStatus, type GwyhChannel, type GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
 import { internalsOf, type GapTracking, type NodeInternals } from '../../runtime/node-internals.js';
 import { Confirmation } from './confirmation.js';
 import type { FlushReason } from './flush-log.js';
@@ -36,7 +30,6 @@ export class InvalidationBus {
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
-    if (typeof node?.channel !== 'function') throw new GwyhArgumentError('node', node, 'pass a GwyhNode.');
     if (node.isObserver) {
       throw new GwyhOptionsError('observer', true, 'a cache on an observer gets no invalidations. Remove the option.');
     }

@@ -1,11 +1,12 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { LogThrottle } from '../../runtime/base/log-throttle.js';
 import { parseId } from '../base/cache-name.js';
-import type { StoreSettings } from '../base/cache-options.js';
+import type { CommonSettings } from '../base/cache-options.js';
 import { quoteKey, type CacheTopic } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
+import type { WarningCode } from '../../runtime/base/warning-codes.js';
 
-/** Of each subject and interval. Keys that begin with a token have a prefix each. */
+/** How many prefixes may draw a warning with one code in one interval. Keys that begin with a token have a prefix each. */
 const MAX_PREFIXES = 50;
 
 /** A mistake in the code stays until the next deploy. */
@@ -17,23 +18,22 @@ export interface NamedKey {
   readonly key?: string;
 }
 
-/** Warns of each subject once an hour for each prefix of a key, so that one mistake does not hide another. */
+/** Logs each code once an hour for each prefix of a key, so that one mistake does not hide another. */
 export class KeyWarnings {
-  private readonly throttles = new Map<string, LogThrottle>();
+  private readonly throttles = new Map<WarningCode, LogThrottle>();
 
   constructor(
     private readonly clock: GwyhNode['clock'],
-    private readonly settings: StoreSettings,
+    private readonly settings: CommonSettings,
     private readonly topic: CacheTopic,
   ) {}
 
   /** @param predicate continues "The value of the cache key …". */
-  warn(subject: string, { id, key }: NamedKey, predicate: string, intervalMs = INTERVAL_MS): void {
+  warn(code: WarningCode, { id, key }: NamedKey, predicate: string, intervalMs = INTERVAL_MS): void {
     const { namespace, name = id } = parseId(this.topic, id);
-    if (!this.throttles.has(subject))
-      this.throttles.set(subject, new LogThrottle(this.clock, intervalMs, MAX_PREFIXES));
-    if (!this.throttles.get(subject)!.admit(prefixOf(key ?? name, namespace))) return;
+    if (!this.throttles.has(code)) this.throttles.set(code, new LogThrottle(this.clock, intervalMs, MAX_PREFIXES));
+    if (!this.throttles.get(code)!.admit(prefixOf(key ?? name, namespace))) return;
     const place = namespace.length === 0 ? '' : ` in the namespace ${quoteKey(namespace.join(' > '))}`;
-    this.settings.logger.warn(`The value of the cache key ${quoteKey(key ?? name)}${place} ${predicate}`);
+    this.settings.logger.warn(code, `The value of the cache key ${quoteKey(key ?? name)}${place} ${predicate}`);
   }
 }

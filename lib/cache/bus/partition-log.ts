@@ -1,4 +1,5 @@
-import type { GwyhLogger, GwyhNode } from '../../runtime/index.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import type { Log } from '../../runtime/base/log.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
@@ -6,7 +7,7 @@ import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 export function logPartitions(
   node: GwyhNode,
   topic: CacheTopic,
-  { logger, partitionTtlMs }: { readonly logger: Pick<GwyhLogger, 'warn'>; readonly partitionTtlMs: number },
+  { logger, partitionTtlMs }: { readonly logger: Log; readonly partitionTtlMs: number },
 ): () => void {
   const type = CACHE_TYPES[topic];
   return internalsOf(node).onPartition(cause => {
@@ -17,6 +18,7 @@ export function logPartitions(
       node.logger.log(`${type} is partitioned, and may miss invalidations. ${cause}`);
     } else {
       logger.warn(
+        'GWYH_CACHE_PARTITIONED',
         `${type} is partitioned, so entries last at most ${partitionTtlMs} ms ("partitionTtlMs"). ${cause} ` +
           'This is expected after a crash. If it lasts, check that all instances are reachable over UDP.',
       );

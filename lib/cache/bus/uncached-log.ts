@@ -1,8 +1,10 @@
 import type { KeyWarnings, NamedKey } from './key-warnings.js';
+import type { WarningCode } from '../../runtime/base/warning-codes.js';
 
 const MAX_STREAKS = 10_000;
 
 interface Advice {
+  readonly code: WarningCode;
   /** How often it must happen before the warning. */
   readonly after: number;
   readonly cause: string;
@@ -16,41 +18,49 @@ const UNSTORED = {
   ttl: undefined,
   duplicate: undefined,
   size: {
+    code: 'GWYH_CACHE_VALUE_TOO_LARGE',
     after: 1,
     cause: 'it is too large',
     remedy: 'Raise "maxBytes". For a GwyhCache, you can also pass a "sizeOf" that leaves out what values share.',
   },
   'single-use': {
+    code: 'GWYH_CACHE_VALUE_SINGLE_USE',
     after: 1,
     cause: 'it is or holds a stream or an iterator, which can be read only once',
     remedy: 'Cache a Buffer or an array instead.',
   },
   'ended-transaction': {
+    code: 'GWYH_CACHE_TRANSACTION_ENDED',
     after: 1,
     cause: 'its caller was started in a transaction that has ended',
     remedy: 'Start timers and workers outside transactions.',
   },
   undefined: {
+    code: 'GWYH_CACHE_VALUE_UNDEFINED',
     after: 100,
     cause: 'its loader keeps returning undefined',
     remedy: 'Return null to cache that nothing was found.',
   },
   overtaken: {
+    code: 'GWYH_CACHE_LOAD_INVALIDATED',
     after: 100,
     cause: 'the key or one of its tags is invalidated during each load',
     remedy: 'Do not invalidate it in its loader, use narrower tags, or do not cache what changes this often.',
   },
   'inner-overtaken': {
+    code: 'GWYH_CACHE_DEPENDENCY_INVALIDATED',
     after: 20,
     cause: 'an entry that its loader reads is invalidated during each load',
     remedy: 'If the value does not depend on that change, set "inherit: false" for this key.',
   },
   transaction: {
+    code: 'GWYH_CACHE_TRANSACTION_ONLY',
     after: 100,
-    cause: 'it is loaded only in transactions that write, fail, are overtaken by its invalidation or load too much',
+    cause: 'it is loaded only in transactions that write, fail, load too much, or overlap with its invalidation',
     remedy: 'Read it before the transaction begins.',
   },
   expired: {
+    code: 'GWYH_CACHE_LOAD_EXPIRED',
     after: 100,
     cause: 'each load outlasts "sourceLagMs" after an invalidation, or "partitionTtlMs"',
     remedy: 'Make the loader faster, or do not cache what changes this often.',
@@ -61,11 +71,13 @@ const UNSTORED = {
 const DROPPED = {
   inherited: undefined,
   'unknown-tags': {
+    code: 'GWYH_CACHE_TAGS_UNKNOWN',
     after: 100,
     cause: 'its loader reads a key with computed tags, whose load has thrown or returned undefined',
     remedy: 'Return null from that inner loader, or set "inherit: false" for this key.',
   },
   'too-many-tags': {
+    code: 'GWYH_CACHE_TAGS_TOO_MANY',
     after: 100,
     cause: 'it inherits more keys and tags than the cache can track',
     remedy: 'Set "inherit: false" for this key and give it tags of its own, or raise "maxEntries".',
@@ -97,7 +109,7 @@ export class UncachedLog {
     const advice = UNSTORED[reason];
     if (advice === undefined || increment(this.streakOf(key.id), reason) % advice.after !== 0) return;
     this.warnings.warn(
-      reason,
+      advice.code,
       key,
       `is not cached, because ${cause ?? advice.cause} (reason: ${reason}). ${advice.remedy}`,
     );
@@ -108,7 +120,7 @@ export class UncachedLog {
     const advice = DROPPED[reason];
     if (advice === undefined || count < advice.after) return;
     const predicate = `is dropped by unrelated invalidations, because ${advice.cause} (reason: ${reason}).`;
-    this.warnings.warn(reason, { id }, `${predicate} ${advice.remedy}`);
+    this.warnings.warn(advice.code, { id }, `${predicate} ${advice.remedy}`);
   }
 
   private streakOf(id: string): UncachedCounts {

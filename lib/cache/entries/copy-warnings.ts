@@ -1,4 +1,4 @@
-import type { GwyhLogger } from '../../runtime/index.js';
+import type { Log } from '../../runtime/base/log.js';
 import { LogThrottle } from '../../runtime/base/log-throttle.js';
 import { describeDifference, findDifference } from '../base/difference.js';
 import { quoteKey } from '../base/invalidation.js';
@@ -24,7 +24,7 @@ export class CopyWarnings {
   private readonly throttle = new LogThrottle(performance, Infinity, MAX_WARNINGS);
   private readonly comparisons = new Map<string, number>();
 
-  constructor(private readonly logger: Pick<GwyhLogger, 'warn'>) {}
+  constructor(private readonly logger: Log) {}
 
   check(key: string, original: unknown, copy: unknown): void {
     if (Object.is(original, copy)) return;
@@ -36,6 +36,7 @@ export class CopyWarnings {
   private warnOfLostClass(key: string, name: string): void {
     if (!this.throttle.admit(`class ${name}`)) return;
     this.logger.warn(
+      'GWYH_CACHE_COPY_LOSES_CLASS',
       `The option "copy" has turned an instance of ${JSON.stringify(name)} into a plain object, in the value of the ` +
         `cache key ${quoteKey(key)}. Its methods are gone, and @Exclude() no longer hides its fields. ${REMEDY}`,
     );
@@ -48,7 +49,10 @@ export class CopyWarnings {
     this.comparisons.set(prefix, count + 1);
     const change = describeChange(original, copy);
     if (change === undefined || !this.throttle.admit(`prefix ${prefix}`)) return;
-    this.logger.warn(`The option "copy" has changed the value of the cache key ${quoteKey(key)}. ${change} ${REMEDY}`);
+    this.logger.warn(
+      'GWYH_CACHE_COPY_CHANGES_VALUE',
+      `The option "copy" has changed the value of the cache key ${quoteKey(key)}. ${change} ${REMEDY}`,
+    );
   }
 }
 

@@ -22,6 +22,7 @@ import { type Moment, momentOf } from '../base/moment.js';
 import { OpenFills } from './open-fills.js';
 import { RecentChanges } from './recent-changes.js';
 import { TaggedTable } from '../base/tagged-table.js';
+import type { Log } from '../../runtime/base/log.js';
 
 /** The start and end of Keyv's default serialization, `{"value":...,"expires":...}`. */
 const ENVELOPE_START = '{"value":';
@@ -62,6 +63,7 @@ export class KeyvEntries implements Subscriber {
   private readonly entries: ExpiringTable<Entry>;
   private readonly fills: TaggedTable<OpenFills>;
   private readonly changes: RecentChanges;
+  readonly logger: Log;
   private readonly client: BusClient;
   private readonly counters = new Counters();
 
@@ -73,6 +75,7 @@ export class KeyvEntries implements Subscriber {
     this.entries = new ExpiringTable({ maxEntries, maxBytes, node, now: () => Date.now() });
     this.fills = new TaggedTable(maxLoads(settings));
     this.changes = new RecentChanges(maxLoads(settings), settings.sharedStoreLagMs);
+    this.logger = settings.logger;
     this.client = new BusClient(node, settings, this);
   }
 
@@ -213,7 +216,10 @@ export class KeyvEntries implements Subscriber {
       return optionParsers.lifetime(ttl, 'ttl');
     } catch (error) {
       // Keyv would swallow the error, and the write must still reach the other instances.
-      this.client.warn('ttl', `GwyhKeyvStore does not cache a value with an invalid TTL. ${(error as Error).message}`);
+      this.client.warn(
+        'GWYH_KEYV_TTL_INVALID',
+        `GwyhKeyvStore does not cache a value with an invalid TTL. ${(error as Error).message}`,
+      );
       return EXPIRED;
     }
   }
@@ -328,7 +334,7 @@ export class KeyvEntries implements Subscriber {
         'If different services use the key, give each CacheModule its own "namespace". If each load gives a different ' +
         'value, for example with a timestamp, make the values equal, or pass "invalidateOnSet: false" to ' +
         'GwyhKeyvStore and invalidate with del().';
-    this.client.warn('evictions', message);
+    this.client.warn('GWYH_KEYV_REPEATED_EVICTIONS', message);
   }
 }
 

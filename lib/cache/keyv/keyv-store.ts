@@ -1,7 +1,13 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
-import { type GwyhKeyvStoreOptions, KEYV_OPTIONS, type StoreSettings, withDefaults } from '../base/cache-options.js';
+import {
+  type GwyhKeyvStoreOptions,
+  KEYV_OPTIONS,
+  type StoreSettings,
+  withDefaults,
+  withLog,
+} from '../base/cache-options.js';
 import { KeyvEntries } from './keyv-entries.js';
 import { useQuickDeserializer } from './quick-deserializer.js';
 import { internalsOf } from '../../runtime/node-internals.js';
@@ -56,7 +62,13 @@ export class GwyhKeyvStore extends EventEmitter {
       ...common
     } = parseOptions(options, KEYV_OPTIONS);
     const settings = withDefaults(node, common);
-    this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs, maxBytes, partitionTtlMs });
+    this.entries = new KeyvEntries(node, {
+      ...withLog(node, settings),
+      invalidateOnSet,
+      sharedStoreLagMs,
+      maxBytes,
+      partitionTtlMs,
+    });
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });
     useQuickDeserializer(this.keyv);
     this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));
@@ -92,7 +104,7 @@ export class GwyhKeyvStore extends EventEmitter {
    * @internal
    */
   get capabilities(): undefined {
-    if (this.caller !== 'keyv6') this.opts.logger.warn(KEYV_6_WARNING);
+    if (this.caller !== 'keyv6') this.entries.logger.warn('GWYH_KEYV_VERSION_UNSUPPORTED', KEYV_6_WARNING);
     this.caller ??= 'keyv6';
     return undefined;
   }
@@ -197,7 +209,7 @@ export class GwyhKeyvStore extends EventEmitter {
   private warnIfTtlIsUnknown(): void {
     if (!this.owesTtlWarning) return;
     this.owesTtlWarning = false;
-    this.opts.logger.warn(UNKNOWN_TTL_WARNING);
+    this.entries.logger.warn('GWYH_KEYV_TTL_MISSING', UNKNOWN_TTL_WARNING);
   }
 
   private get isInCacheModule(): boolean {

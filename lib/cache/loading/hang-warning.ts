@@ -45,8 +45,8 @@ export class HangWarning {
   }
 
   warnOfTimeout({ message }: Error, scope: Scope): void {
-    if (mayHoldConnection(scope)) this.client.warn('second-connection', `${message} ${SECOND_CONNECTION}`);
-    else this.client.warn('timeout', message);
+    if (mayHoldConnection(scope)) this.client.warn('GWYH_CACHE_LOAD_POOL_EXHAUSTED', `${message} ${SECOND_CONNECTION}`);
+    else this.client.warn('GWYH_CACHE_LOAD_TIMEOUT', message);
   }
 
   private check(): void {
@@ -64,8 +64,8 @@ export class HangWarning {
       `The load of the cache key ${quoteKey(read.key)} has run for ${HANG_MS / 1_000} s, and its readers still wait. ` +
       'Set "loadTimeoutMs" to limit that.';
     // A full pool also stops all other loads, whose warning must not hide this one.
-    if (mayHoldConnection(scope)) this.client.warn('second-connection', `${problem} ${SECOND_CONNECTION}`);
-    else this.client.warn('hang', `${problem} ${UNFOLLOWED_READERS}`);
+    if (mayHoldConnection(scope)) this.client.warn('GWYH_CACHE_LOAD_POOL_EXHAUSTED', `${problem} ${SECOND_CONNECTION}`);
+    else this.client.warn('GWYH_CACHE_LOAD_STUCK', `${problem} ${UNFOLLOWED_READERS}`);
   }
 }
 

@@ -145,7 +145,7 @@ export class SharedLoads {
     const { maxLoadMs } = this.entries.settings;
     if (performance.now() < load.startedAt + maxLoadMs) return load;
     this.parts.client.warn(
-      'slow',
+      'GWYH_CACHE_LOAD_SLOW',
       `The load of the cache key ${quoteKey(load.read.key)} has run for over ${maxLoadMs} ms, so another one ` +
         'starts. Its readers still wait: set "loadTimeoutMs" to limit that.',
     );
@@ -211,7 +211,7 @@ export class SharedLoads {
     if (error instanceof GwyhLoadTimeoutError && error.key === key) return;
     const cause = error instanceof Error ? error.message : typeof error === 'string' ? error : 'Unknown error';
     this.parts.client.warn(
-      'refresh',
+      'GWYH_CACHE_REFRESH_FAILED',
       `The load of the cache key ${quoteKey(key)} failed, so its old value is served until "staleMs" ends. ` +
         `Cause: ${JSON.stringify(maskTokens(cutForLog(cause)))}`,
     );

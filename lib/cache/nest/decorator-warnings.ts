@@ -11,6 +11,7 @@ export function warnOfPlaceholders({ cache, label, args }: Call, ...names: unkno
   const name = names.flat().find((each): each is string => typeof each === 'string' && PLACEHOLDER.test(each));
   if (name === undefined || args.length === 0) return;
   storageOf(cache)?.settings.logger.warn(
+    'GWYH_CACHE_KEY_PLACEHOLDER',
     `${label} has ${quoteKey(name)}, which is the same for all calls: placeholders are not filled in. ` +
       'Use a function of the arguments, such as id => `user:${id}`.',
   );
@@ -24,6 +25,7 @@ export function warnOfKeyvStore({ cache, label, instance }: Call): void {
   const providers = [instance, ...(internalsOf(storage.node).listProviders?.() ?? [])];
   if (providers.some(provider => hasDecorator(provider, '@GwyhCached()'))) return;
   storage.settings.logger.warn(
+    'GWYH_KEYV_NOT_INVALIDATED',
     `${label} drops entries of GwyhCache, but so far this application caches only in a GwyhKeyvStore, which it does ` +
       'not reach. Call del() of CACHE_MANAGER instead, or cache with @GwyhCached().',
   );

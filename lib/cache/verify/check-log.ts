@@ -62,12 +62,12 @@ export class CheckLog {
     counters.findings!++;
     const finding = `differs from what its loader returns, ${EVIDENCE[evidence]}, so the entry is dropped.`;
     const causes = key.entry.value === null ? `${CACHED_NULL} ${CAUSES}` : CAUSES;
-    client.keyWarnings.warn('wrong', key, `${finding} ${explain(key.difference, causes)}`);
+    client.keyWarnings.warn('GWYH_CACHE_VERIFY_MISMATCH', key, `${finding} ${explain(key.difference, causes)}`);
   }
 
   reportUnstable(key: DifferingKey): void {
     const text = `differs on every load, so it cannot be verified. ${explain(key.difference, UNSTABLE_REMEDY)}`;
-    this.parts.client.keyWarnings.warn('unstable', key, text, Infinity);
+    this.parts.client.keyWarnings.warn('GWYH_CACHE_VERIFY_UNSTABLE', key, text, Infinity);
   }
 }
 

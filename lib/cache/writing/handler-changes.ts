@@ -117,8 +117,8 @@ export class HandlerChanges {
 
   private warnOfUnconfirmed(error: unknown): void {
     this.client.warn(
-      'unconfirmed',
-      'A handler has repeated an invalidation at its end, and that was not confirmed. To get this as an error, invalidate ' +
+      'GWYH_CACHE_INVALIDATION_UNCONFIRMED',
+      'An invalidation was repeated when its handler ended, and the repetition was not confirmed. To get this as an error, invalidate ' +
         `after the commit or within cache.transaction(). ${String(error)}`,
     );
   }

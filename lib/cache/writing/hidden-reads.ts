@@ -1,8 +1,9 @@
-import type { GwyhLogger } from '../../runtime/index.js';
+import type { Log } from '../../runtime/base/log.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 import { keyTag, tagsCoveredBy } from '../entries/dependencies.js';
 import type { Read } from '../entries/read.js';
+import { LogThrottle } from '../../runtime/base/log-throttle.js';
 
 const MAX_TAGS = 10_000;
 const MAX_WARNINGS = 10;
@@ -29,15 +30,14 @@ export class HiddenReads {
 
 /** Warns once for each prefix of a key, since the write may not depend on the value. */
 export class LostUpdateWarning {
-  private readonly prefixes = new Set<string>();
+  private readonly throttle = new LogThrottle(performance, Infinity, MAX_WARNINGS);
 
-  constructor(private readonly logger: Pick<GwyhLogger, 'warn'>) {}
+  constructor(private readonly logger: Log) {}
 
   warn(key: string): void {
-    const prefix = prefixOf(key);
-    if (this.prefixes.has(prefix) || this.prefixes.size >= MAX_WARNINGS) return;
-    this.prefixes.add(prefix);
+    if (!this.throttle.admit(prefixOf(key))) return;
     this.logger.warn(
+      'GWYH_CACHE_LOST_UPDATE',
       `A transaction has read the key ${quoteKey(key)} from the cache, and then invalidated it. The database did not see ` +
         'that read, so a write that depends on it can undo a concurrent one. Put @GwyhInvalidates() on the method that ' +
         'both reads and writes.',

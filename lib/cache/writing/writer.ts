@@ -99,7 +99,7 @@ export class Writer {
   private async end(transaction: Transaction): Promise<void> {
     if (transaction.hasOverflowed) {
       this.client.warn(
-        'transaction',
+        'GWYH_CACHE_TRANSACTION_TOO_LARGE',
         `A transaction has invalidated over ${MAX_REPEATS} keys or tags, so the caches of all instances are cleared ` +
           'instead. Give those entries a tag, and invalidate that.',
       );
@@ -119,7 +119,7 @@ export class Writer {
 
   private warnOfObservable(): void {
     this.client.warn(
-      'observable',
+      'GWYH_CACHE_TRANSACTION_OBSERVABLE',
       'A transaction has returned an Observable, so it has ended before that work begins. Return lastValueFrom() of it. ' +
         'In an interceptor, you can set "commitLagMs" instead of calling cache.transaction().',
     );

@@ -14,6 +14,7 @@ export interface Finding {
     | 'sockets'
     | 'zones'
     | 'caches'
+    | 'setup'
     | 'versions'
     | 'local';
   readonly level: 'ok' | 'warn' | 'fail';

@@ -2,6 +2,7 @@ import type { MemberReport } from '../survey.js';
 import { checkCaches } from './cache-checks.js';
 import { fail, type Finding, labelOf, list, ok, warn } from './finding.js';
 import { checkZones } from './zone-checks.js';
+import { checkSetup } from './setup-checks.js';
 
 type Answered = Required<MemberReport>;
 
@@ -16,7 +17,16 @@ export function checkStatuses(reports: readonly MemberReport[]): Finding[] {
   const answered = reports.filter((report): report is Answered => report.status !== undefined);
   const older = reports.filter(({ answer }) => answer === 'unsupported');
   const silent = reports.filter(({ answer }) => answer === 'unreachable');
-  const checks = [checkClocks, checkSettings, checkKeys, checkBuffers, checkSockets, checkZones, checkCaches];
+  const checks = [
+    checkClocks,
+    checkSettings,
+    checkKeys,
+    checkBuffers,
+    checkSockets,
+    checkZones,
+    checkCaches,
+    checkSetup,
+  ];
   const findings = answered.length > 0 ? checks.flatMap(check => check(answered)) : [];
   if (older.length > 0) {
     const fix = ['Upgrade these members to check their paths, clocks, settings and keys.'];

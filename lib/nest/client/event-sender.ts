@@ -7,7 +7,7 @@ import { GwyhDeliveryError } from '../../runtime/groups/base/delivery-error.js';
 import type { ServiceTarget } from '../../runtime/groups/services/service-emitter.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import { describeValue } from '../../runtime/base/errors.js';
-import type { GwyhLogger } from '../../runtime/base/logger.js';
+import type { Log } from '../../runtime/base/log.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { GwyhRecord } from './gwyh.record.js';
@@ -36,9 +36,9 @@ export class EventSender {
   constructor(
     private readonly connection: ClientConnection,
     private readonly encoder: MessageEncoder,
-    logger: Pick<GwyhLogger, 'warn'>,
+    logger: Log,
   ) {
-    this.lost = new ThrottledWarning(logger);
+    this.lost = new ThrottledWarning(logger, 'GWYH_EVENT_NOT_SENT');
   }
 
   /** Counts an emit, and returns its Observable. */

@@ -32,6 +32,9 @@ import type { GwyhClientOptions } from './gwyh.client-options.js';
 import { ClientConnection } from './client-connection.js';
 import { MessageEncoder, type Packet, type RequestPacket } from './message-encoder.js';
 import { EventSender } from './event-sender.js';
+import type { Log } from '../../runtime/base/log.js';
+import { logOf } from '../../runtime/node-internals.js';
+import { createLog } from '../../runtime/config/node-settings.js';
 
 /** To normalize a binary pattern, Nest creates a key for each byte. */
 const MAX_BINARY_PATTERN_BYTES = 1_024;
@@ -62,17 +65,21 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
     super();
     let options = given ?? {};
     let getNode: () => GwyhNode;
-    if (isNode(source, given)) getNode = () => source;
-    else {
+    let logger: Log;
+    if (isNode(source, given)) {
+      getNode = () => source;
+      logger = logOf(source, options.logger ?? new Logger(GWYH_LOG_CONTEXT));
+    } else {
       const settings = resolveStandalone(source);
       getNode = deferNode(settings);
       this.ownGracePeriodMs = settings.gracePeriodMs;
       options = settings;
+      logger = createLog(settings.logger, settings.node, process.env);
     }
     const { requests, payloads, expectedGroups = {} } = readOptions(CLIENT_OPTIONS, options, process.env);
-    const logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
     if (new.target.prototype.dispatchEvent !== GwyhClientProxy.prototype.dispatchEvent) {
       logger.warn(
+        'GWYH_MODULE_OVERRIDE_UNUSED',
         'A subclass of GwyhClientProxy overrides dispatchEvent(), which emit() does not call on this transport. ' +
           'Override emit() instead, or call interceptEmit(), which also covers the clients for one service.',
       );

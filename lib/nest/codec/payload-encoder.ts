@@ -1,4 +1,4 @@
-import type { GwyhLogger } from '../../runtime/base/logger.js';
+import type { Log } from '../../runtime/base/log.js';
 import { writeEvent, type EventMetadata } from './event-codec.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import { toJsonValue } from './json-value.js';
@@ -21,7 +21,7 @@ export class PayloadEncoder {
 
   constructor(
     private readonly mode: 'lenient' | 'strict' | 'json',
-    private readonly logger: Pick<GwyhLogger, 'warn'>,
+    private readonly logger: Log,
   ) {
     const onLoss = mode === 'strict' ? undefined : () => void this.losses++;
     this.messageRules = { emit: { isReply: false, onLoss, isRouted: true }, send: { isReply: false, onLoss } };
@@ -77,8 +77,9 @@ export class PayloadEncoder {
       // Both kinds of error begin with `Cannot send "pattern": `.
       const problem = message.slice(new GwyhEncodeError(pattern, '', undefined, 'send').message.length);
       this.logger.warn(
-        `${isReply ? 'A reply to' : 'A message to'} ${JSON.stringify(pattern.slice(0, MAX_PATTERN_LENGTH))} was sent ` +
-          `as JSON would send it, which loses a part: ${problem}. Set "payloads" to "strict" to refuse such data. ` +
+        'GWYH_EVENT_PAYLOAD_LOSSY',
+        `${isReply ? 'A reply to' : 'A message to'} ${JSON.stringify(pattern.slice(0, MAX_PATTERN_LENGTH))} could not be serialized intact, ` +
+          `and was sent as JSON would send it: ${problem}. Set "payloads" to "strict" to refuse such data. ` +
           (this.warned.size < MAX_WARNINGS ? 'Logged once per pattern.' : 'Further patterns are not logged.'),
       );
     }

@@ -1,10 +1,10 @@
 import type { ConsumerDeserializer } from '@nestjs/microservices';
-import type { GwyhLogger } from '../../runtime/index.js';
+import type { Log } from '../../runtime/base/log.js';
 import type { GwyhContext } from './gwyh.context.js';
 
 /** What the handlers of events, queue groups and requests need from their server. */
 export interface HandlerHost {
-  readonly logger: GwyhLogger;
+  readonly logger: Log;
   readonly deserializer: ConsumerDeserializer | undefined;
   readonly payloads: 'lenient' | 'strict' | 'json';
   readonly concurrency: number | undefined;

@@ -1,5 +1,5 @@
 import { Module, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
-import type { GwyhLogger } from '../../runtime/index.js';
+import type { Log } from '../../runtime/base/log.js';
 
 /** Stands for the application's own modules, to show whether Nest has followed `setHookOrder()`. */
 @Module({})
@@ -16,10 +16,11 @@ export class GwyhHookOrderModule implements OnModuleInit, OnApplicationBootstrap
   }
 
   /** Call from a bootstrap hook that should be the last. */
-  expectBootstrapped(logger: GwyhLogger): void {
+  expectBootstrapped(logger: Log): void {
     if (this.state !== 'initialized') return;
     this.state = 'reported';
     logger.error(
+      'GWYH_MODULE_HOOK_ORDER',
       'This version of Nest runs lifecycle hooks in an order that nestjs-gwyh does not expect. Handlers can start before ' +
         'your startup hooks have run, and run on providers that have been destroyed. Upgrade nestjs-gwyh, or go back to ' +
         'your previous version of @nestjs/core.',

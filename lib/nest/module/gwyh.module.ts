@@ -35,7 +35,7 @@ import {
   type GwyhClientRegistration,
 } from './service-clients.js';
 import { identityOf } from '../../runtime/base/identity.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf, logOf } from '../../runtime/node-internals.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
@@ -146,7 +146,9 @@ export class GwyhModule
 
   /** Registers the handlers and starts the node. */
   async onApplicationBootstrap(): Promise<void> {
-    this.moduleRef.get(GwyhHookOrderModule, { strict: false }).expectBootstrapped(this.settings.logger);
+    this.moduleRef
+      .get(GwyhHookOrderModule, { strict: false })
+      .expectBootstrapped(logOf(this.node, this.settings.logger));
     this.checkOtherImports();
     this.missedHooks.attach();
     await this.bootstrap.start(Boolean(this.adapterHost.httpAdapter));
@@ -219,7 +221,8 @@ export class GwyhModule
   }
 
   private checkOtherImports(): void {
-    const { name, logger } = this.settings;
+    const { name } = this.settings;
+    const logger = logOf(this.node, this.settings.logger);
     const modules = this.moduleRef.get<GwyhModule>(GwyhModule, { strict: false, each: true });
     const sameName = modules.filter(module => module.settings.name === name);
     if (sameName.length < 2) return;
@@ -227,13 +230,15 @@ export class GwyhModule
       throw new GwyhOptionsError('name', name, 'another GwyhModule has this name. Import it once.');
     const sameCluster = sameName.filter(module => module.cluster === this.cluster);
     if (sameCluster.length > 1 && identityOf(sameCluster[0]!) === identityOf(this)) {
-      logger.warn(
+      logger.warnOfSetup(
+        'GWYH_MODULE_IMPORTED_TWICE',
         `GwyhModule is imported ${sameCluster.length} times for one cluster. Each import creates a node, so handlers ` +
           'run once per import, even for events from this process. Import it once: it is global.',
       );
     }
     if (sameCluster.length < sameName.length && identityOf(sameName[0]!) === identityOf(this)) {
-      logger.warn(
+      logger.warnOfSetup(
+        'GWYH_MODULE_CLUSTERS_UNNAMED',
         `GwyhModule is imported for several clusters, ` +
           'and each runs the handlers of all modules. To separate them, give each import a "name" and bind its ' +
           'handlers with gwyhTransport(name).',

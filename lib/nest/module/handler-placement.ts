@@ -5,6 +5,7 @@ import { type PatternMethod, patternMethods } from '../internals/pattern-methods
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 import { listPatterns } from '../server/list-patterns.js';
+import type { Log } from '../../runtime/base/log.js';
 
 /** One for each open `GwyhModule` of this process that has handlers and a real socket. */
 const open = new Set<HandlerPlacement>();
@@ -16,7 +17,7 @@ export class HandlerPlacement {
     private readonly node: GwyhNode,
     private readonly server: GwyhServer,
     private readonly settings: ModuleSettings,
-    private readonly warn: (message: string) => void,
+    private readonly logger: Log,
   ) {}
 
   checkProviders(): void {
@@ -24,7 +25,8 @@ export class HandlerPlacement {
     const registered = new Set(this.handlersOf('controllers').map(({ extras }) => extras));
     const ignored = this.handlersOf('providers').filter(({ extras }) => !registered.has(extras));
     if (ignored.length === 0) return;
-    this.warn(
+    this.logger.warnOfSetup(
+      'GWYH_HANDLER_ON_PROVIDER',
       `These handlers never run, because Nest ignores @EventPattern() and @MessagePattern() on providers: ${listNames(ignored)}. ` +
         'Move them to a @Controller() class that is listed in "controllers".',
     );
@@ -42,7 +44,8 @@ export class HandlerPlacement {
     const taken = new Set(others.flatMap(other => other.handlersOf('controllers')).map(({ prototype }) => prototype));
     const shared = this.handlersOf('controllers').filter(({ prototype }) => taken.has(prototype));
     if (shared.length === 0) return;
-    this.warn(
+    this.logger.warnOfSetup(
+      'GWYH_HANDLER_IN_TWO_APPLICATIONS',
       `Another application of this process already runs ${listNames(shared)}. Each application is an instance of its own, so ` +
         'an event can run in both. An application context also serves requests, without the guards and pipes that main.ts ' +
         'adds to the other application. If one only reads the configuration, close it first, or create it from a module without GwyhModule.',

@@ -1,10 +1,10 @@
-import type { GwyhLogger } from '../../runtime/base/logger.js';
+import type { Log } from '../../runtime/base/log.js';
 
 /** Holds no application, since tests create many that they never initialise. */
-const pending = new Set<{ logger: GwyhLogger }>();
+const pending = new Set<{ logger: Log }>();
 
 /** Warns if the process runs out of work before the returned function is called. */
-export function expectInit(logger: GwyhLogger): () => void {
+export function expectInit(logger: Log): () => void {
   const entry = { logger };
   if (pending.size === 0) process.once('beforeExit', warn);
   pending.add(entry);
@@ -17,6 +17,7 @@ function warn(): void {
   [...pending]
     .at(-1)
     ?.logger.warn(
+      'GWYH_MODULE_NOT_INITIALIZED',
       'The process ends, and its message handlers never ran: the application was not initialised. ' +
         'Call app.init() or app.listen() in main.ts.',
     );

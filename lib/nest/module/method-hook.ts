@@ -1,7 +1,7 @@
 import { SetMetadata } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { runInCleanContext } from '../../runtime/base/async-context.js';
-import type { GwyhLogger } from '../../runtime/base/logger.js';
+import type { Log } from '../../runtime/base/log.js';
 import { requestScoped, singletons } from '../internals/container.js';
 import { describeHandlerError } from '../server/errors/handler-errors.js';
 
@@ -33,7 +33,7 @@ export class MethodHook {
   }
 
   /** Returns a function for each method, which logs its errors. Lazily loaded modules may add more later. */
-  find(modules: ModulesContainer, logger: GwyhLogger): ((value: unknown) => Promise<void>)[] {
+  find(modules: ModulesContainer, logger: Log): ((value: unknown) => Promise<void>)[] {
     // Reads the prototype, because a provider may be a proxy that throws on property access.
     const hasHooks = (value: unknown): value is Instance =>
       typeof value === 'object' &&
@@ -45,7 +45,7 @@ export class MethodHook {
           await runInCleanContext(() => instance[method]!(value));
         } catch (error) {
           const name = `${instance.constructor.name}.${String(method)}()`;
-          logger.error(`${this.name} method ${name} failed: ${describeHandlerError(error)}`);
+          logger.error('GWYH_MODULE_HOOK_FAILED', `${this.name} method ${name} failed: ${describeHandlerError(error)}`);
         }
       }),
     );

@@ -1,6 +1,7 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { GwyhLogger, GwyhNode, MissedInfo } from '../../runtime/index.js';
 import { mergeMissed } from '../../runtime/listeners/missed-notifier.js';
+import type { GwyhNode, MissedInfo } from '../../runtime/index.js';
+import type { Log } from '../../runtime/base/log.js';
 import { ON_MISSED } from './on-gwyh-missed.decorator.js';
 
 /** Calls the application's `@OnGwyhMissed()` methods. Holds notifications until the application has started. */
@@ -12,7 +13,7 @@ export class MissedHooks {
   constructor(
     node: Partial<GwyhNode>,
     private readonly modules: ModulesContainer,
-    private readonly logger: GwyhLogger,
+    private readonly logger: Log,
   ) {
     node.on?.('missed', info => this.notify(info));
   }

@@ -12,6 +12,8 @@ import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancer
 import { HttpExceptionReporter } from '../server/errors/http-exception.reporter.js';
 import { listPatterns } from '../server/list-patterns.js';
 import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/microservices.js';
+import type { Log } from '../../runtime/base/log.js';
+import { logOf } from '../../runtime/node-internals.js';
 
 /** Time that an application which registers its own handlers has to start them before a warning is logged. */
 const LISTEN_WITHIN_MS = 10_000;
@@ -22,6 +24,7 @@ const INIT_WITHIN_MS = 5_000;
 /** Registers and starts the handlers unless the application does, and says what would otherwise go unnoticed. */
 export class ModuleBootstrap {
   readonly undelivered: UndeliveredHooks;
+  private readonly logger: Log;
   private readonly placement: HandlerPlacement;
   private readonly cancelInitWarning: (() => void) | undefined;
   private listenTimer: NodeJS.Timeout | undefined;
@@ -35,10 +38,10 @@ export class ModuleBootstrap {
     node: GwyhNode,
   ) {
     const modules = containerOf(moduleRef).getModules();
+    this.logger = logOf(node, settings.logger);
     this.undelivered = new UndeliveredHooks(node, modules, settings);
-    this.placement = new HandlerPlacement(modules, node, server, settings, message => this.logOnce('warn', message));
-    if (settings.handlers !== 'none' && hasPatternHandlers(modules))
-      this.cancelInitWarning = expectInit(settings.logger);
+    this.placement = new HandlerPlacement(modules, node, server, settings, this.logger);
+    if (settings.handlers !== 'none' && hasPatternHandlers(modules)) this.cancelInitWarning = expectInit(this.logger);
   }
 
   /**
@@ -53,12 +56,15 @@ export class ModuleBootstrap {
     if (registration === undefined) return;
     const startAnyway = (): void => {
       if (firstHook.hasStartupBegun || !registration.isDeferred) return;
-      this.settings.logger.warn(
+      this.logger.warn(
+        'GWYH_MODULE_INIT_LATE',
         `Handlers start although the lifecycle hooks have not run ${INIT_WITHIN_MS} ms after startAllMicroservices(). ` +
           'Call app.init() before it.',
       );
       registration.defersStart = undefined;
-      this.listen().catch(error => this.settings.logger.error(`Handlers cannot start: ${String(error)}`));
+      this.listen().catch(error =>
+        this.logger.error('GWYH_MODULE_START_FAILED', `Handlers cannot start: ${String(error)}`),
+      );
     };
     registration.defersStart = () => {
       this.cancelInitWarning?.();
@@ -114,7 +120,8 @@ export class ModuleBootstrap {
     if (this.server.isListening) return;
     this.listenTimer ??= setTimeout(() => {
       if (this.server.isListening) return;
-      this.settings.logger.warn(
+      this.logger.warn(
+        'GWYH_MODULE_NOT_LISTENING',
         'Event handlers were registered, but do not run: call app.startAllMicroservices() after ' +
           'app.connectMicroservice(gwyh), or leave out both. A pure microservice needs app.listen().',
       );
@@ -126,7 +133,6 @@ export class ModuleBootstrap {
     const { patterns } = this.server;
     if (patterns.length === 0) return;
     this.logOnce(
-      'log',
       `This application serves the cluster's ${listPatterns(patterns)}. In a script that should only send, set "handlers" ` +
         'to "none" (GWYH_HANDLERS=none).',
     );
@@ -144,8 +150,8 @@ export class ModuleBootstrap {
     if (skipped.size === 0) return;
     const problem = `Global ${[...skipped].join(', ')} do not run for these handlers when gwyh calls them: ${listPatterns(patterns)}.`;
     if (registration.hasExplicitBootstrap) {
-      return this.logOnce(
-        'warn',
+      return this.logger.warnOfSetup(
+        'GWYH_MODULE_ENHANCERS_SKIPPED',
         `${problem} Add them before connectMicroservice(gwyh, { inheritAppConfig: true }) to run them, or set the ` +
           'module\'s "inheritAppConfig" to false to confirm.',
       );
@@ -155,11 +161,11 @@ export class ModuleBootstrap {
       'another transport, set "handlers" to "explicit" and bind the others with GWYH_TRANSPORT.';
     if (requests && skipped.has('guards'))
       throw new GwyhOptionsError('inheritAppConfig', REDACTED, `"requests" needs it set. ${message}`);
-    this.logOnce('warn', message);
+    this.logger.warnOfSetup('GWYH_MODULE_ENHANCERS_SKIPPED', message);
   }
 
-  private logOnce(level: 'log' | 'warn', message: string): void {
-    if (!this.logged.has(message)) this.settings.logger[level](message);
+  private logOnce(message: string): void {
+    if (!this.logged.has(message)) this.logger.log(message);
     this.logged.add(message);
   }
 }

@@ -3,13 +3,14 @@ import type { Loss } from '../../runtime/groups/base/lost-events.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { InFlight } from '../../runtime/lifecycle/in-flight.js';
 import { groupEventId } from '../../runtime/messaging/group-messages.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf, logOf } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutOrderingKey } from '../codec/ordering-key-header.js';
 import { ORDERING_KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
+import type { Log } from '../../runtime/base/log.js';
 
 /** Modules can be loaded lazily, but searching all providers for each event would be slow, ms. */
 const SEARCH_INTERVAL_MS = 100;
@@ -21,11 +22,14 @@ export class UndeliveredHooks {
   private methods: ReturnType<typeof ON_UNDELIVERED.find> = [];
   private searchedAt = -Infinity;
 
+  private readonly logger: Log;
+
   constructor(
     private readonly node: GwyhNode,
     private readonly modules: ModulesContainer,
     private readonly settings: ModuleSettings,
   ) {
+    this.logger = logOf(node, settings.logger);
     internalsOf(node).setLossListener(
       loss => this.add(loss),
       () => this.hasMethods(),
@@ -40,23 +44,24 @@ export class UndeliveredHooks {
   /** Throws if a method belongs to a request-scoped class. */
   start(): void {
     ON_UNDELIVERED.checkScopes(this.modules);
-    this.methods = ON_UNDELIVERED.find(this.modules, this.settings.logger);
+    this.methods = ON_UNDELIVERED.find(this.modules, this.logger);
     if (this.methods.length > 0) internalsOf(this.node).becomeHeir();
   }
 
   /** The node closes after all shutdown hooks, when a method would find its database closed. This reports earlier. */
   async settleEvents(): Promise<void> {
-    this.methods = ON_UNDELIVERED.find(this.modules, this.settings.logger);
+    this.methods = ON_UNDELIVERED.find(this.modules, this.logger);
     if (this.methods.length === 0) return;
     await internalsOf(this.node).settleEvents();
     await this.finish();
   }
 
   async finish(): Promise<void> {
-    const { gracePeriodMs, logger } = this.settings;
+    const { gracePeriodMs } = this.settings;
     this.reportPending();
     if (await this.running.settled(gracePeriodMs)) return;
-    logger.warn(
+    this.logger.warn(
+      'GWYH_SHUTDOWN_HANDLERS_RUNNING',
       `${this.running.size} calls of @OnGwyhUndelivered() are still running after ${gracePeriodMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
     );
   }
@@ -69,7 +74,7 @@ export class UndeliveredHooks {
   private hasMethods(): boolean {
     const now = this.node.clock.now();
     if (now - this.searchedAt >= SEARCH_INTERVAL_MS) {
-      this.methods = ON_UNDELIVERED.find(this.modules, this.settings.logger);
+      this.methods = ON_UNDELIVERED.find(this.modules, this.logger);
       this.searchedAt = now;
     }
     return this.methods.length > 0;

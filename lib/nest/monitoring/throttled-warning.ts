@@ -1,5 +1,6 @@
-import type { GwyhLogger } from '../../runtime/base/logger.js';
+import type { Log } from '../../runtime/base/log.js';
 import { type Clock, Coalescer } from '../../runtime/base/coalescer.js';
+import type { WarningCode } from '../../runtime/base/warning-codes.js';
 
 /** Minimum time between two warnings of one kind, so that bad events cannot flood the log. */
 const INTERVAL_MS = 10_000;
@@ -17,11 +18,12 @@ const CLOCK: Clock = {
 export class ThrottledWarning {
   private readonly warnings: Coalescer<{ latest: string; count: number }>;
 
-  constructor(logger: Pick<GwyhLogger, 'warn'>) {
+  constructor(logger: Log, code: WarningCode) {
     this.warnings = new Coalescer(CLOCK, {
       intervalMs: INTERVAL_MS,
       merge: (pending, { latest }) => ({ latest, count: (pending?.count ?? 0) + 1 }),
-      emit: ({ latest, count }) => logger.warn(count === 1 ? latest : `${latest} (and ${count - 1} more like this)`),
+      emit: ({ latest, count }) =>
+        logger.warn(code, count === 1 ? latest : `${latest} (and ${count - 1} more like this)`),
     });
   }
 

@@ -24,9 +24,11 @@ import type { GwyhServerOptions } from '../options/gwyh.server-options.js';
 import { EventDispatcher } from './events/event-dispatcher.js';
 import { parseRetries, type Retries } from './events/retries.js';
 import { encloseHandlers } from '../internals/handler-calls.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf, logOf } from '../../runtime/node-internals.js';
+import type { Log } from '../../runtime/base/log.js';
 
 // A subclass may have taken any name, and a #private field would fail in a server that is wrapped in a Proxy.
+const LOG = Symbol('log');
 const WARNINGS = Symbol('warnings');
 const DEFAULT_RETRIES = Symbol('defaultRetries');
 
@@ -85,7 +87,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.defaultQueue = settings.queue;
     this[DEFAULT_RETRIES] = { attempts: settings.attempts, backoff: resolveBackoff(options, process.env) };
     const { deserializer } = options;
-    const host = { ...settings, logger: this.logger, deserializer, withHooks: this.withHooks.bind(this) };
+    const host = { ...settings, logger: this[LOG], deserializer, withHooks: this.withHooks.bind(this) };
     this.requestHandlers = new RequestHandlers(node, host);
     this.events = new EventDispatcher(node, {
       ...host,
@@ -98,6 +100,11 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       onUnhandled: pattern => this.requestHandlers.warnIfMeantForRequest(pattern),
     });
     nodeScope.getStore()?.watch?.(this);
+  }
+
+  /** A getter, because a subclass may replace `logger`. */
+  private get [LOG](): Log {
+    return logOf(this.node, this.logger);
   }
 
   /** Whether handlers have been registered or {@link listen} has been called. */
@@ -132,7 +139,10 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   /** @internal */
   reportHandlerError(pattern: string, error: unknown, kind: 'event' | 'request' = 'event'): void {
-    this.logger.error(`Handler of ${kind} ${JSON.stringify(pattern)} failed: ${describeHandlerError(error)}`);
+    this[LOG].error(
+      'GWYH_HANDLER_FAILED',
+      `Handler of ${kind} ${JSON.stringify(pattern)} failed: ${describeHandlerError(error)}`,
+    );
   }
 
   /** Called by Nest. Ignored after the first {@link listen}. */
@@ -153,7 +163,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     });
     if (!isEventHandler) {
       if (extras.concurrency !== undefined)
-        this.logger.warn(
+        this[LOG].warn(
+          'GWYH_HANDLER_CONCURRENCY_IGNORED',
           `The handler of ${JSON.stringify(wanted)} has no limit: "concurrency" applies only to events.`,
         );
       if (this.servesRequests) super.addHandler(pattern, handler, false, extras);
@@ -161,7 +172,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     }
     const group = parseQueue(extras.queue ?? this.defaultQueue, 'queue', wanted);
     this[WARNINGS].checkEventHandler(wanted, extras, group !== false);
-    const retries = parseRetries(extras, wanted, group !== false, this.logger, this[DEFAULT_RETRIES]);
+    const retries = parseRetries(extras, wanted, group !== false, this[LOG], this[DEFAULT_RETRIES]);
     const concurrency = this.parseConcurrency(extras.concurrency, wanted);
     // The base class would chain further handlers, and one failure would stop the rest.
     if (!this.messageHandlers.has(wanted)) super.addHandler(pattern, handler, isEventHandler, extras);
@@ -246,7 +257,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     try {
       return value === undefined ? undefined : integer(1, MAX_CONCURRENCY)(value, 'concurrency');
     } catch (error) {
-      this.logger.warn(
+      this[LOG].warn(
+        'GWYH_HANDLER_OPTION_INVALID',
         `The handler of ${JSON.stringify(pattern)} has no limit of its own. ${(error as Error).message}`,
       );
       return undefined;
@@ -269,7 +281,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     if (!this.servesRequests && this.requestHandlers.patterns.length > 0) this.warnOfMessagePatterns();
     if ((Object.getPrototypeOf(this) as GwyhServer).handleEvent !== GwyhServer.prototype.handleEvent)
       this[WARNINGS].checkOverride(this.hasHooks);
-    for (const message of this[WARNINGS].messages(this[DEFAULT_RETRIES])) this.logger.warn(message);
+    for (const [code, message] of this[WARNINGS].messages(this[DEFAULT_RETRIES])) this[LOG].warn(code, message);
     try {
       this.events.start();
       await this.node.start();
@@ -299,7 +311,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     const running = await this.events.finish(this.graceEndsAt!);
     this.graceEndsAt = undefined;
     if (running > 0) {
-      this.logger.warn(
+      this[LOG].warn(
+        'GWYH_SHUTDOWN_HANDLERS_RUNNING',
         `${running} event handlers are still running after ${this.gracePeriodMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
       );
     }
@@ -318,7 +331,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   }
 
   private warnOfMessagePatterns(): void {
-    this.logger.warn(
+    this[LOG].warn(
+      'GWYH_REQUEST_HANDLERS_OFF',
       `Gwyh does not serve @MessagePattern() of ${this.requestHandlers.patterns.join(', ')}: set "requests" to true, use ` +
         '@EventPattern(), or name the transport that serves it: @MessagePattern(pattern, Transport.TCP).',
     );

@@ -4,6 +4,7 @@ import { isTypoOf } from '../../runtime/config/spelling.js';
 import { hasWildcards } from '../../runtime/messaging/wildcards.js';
 import { RETRY_EXTRAS, type Retries } from './events/retries.js';
 import { listPatterns } from './list-patterns.js';
+import type { WarningCode } from '../../runtime/base/warning-codes.js';
 
 const EVENT_EXTRAS = ['queue', 'concurrency', ...RETRY_EXTRAS];
 
@@ -63,44 +64,52 @@ export class HandlerWarnings {
   }
 
   /** @param defaults the server's retries. */
-  *messages(defaults: Retries): Iterable<string> {
+  *messages(defaults: Retries): Iterable<[WarningCode, string]> {
     if (this.literalPatterns.size > 0) {
-      yield (
+      yield [
+        'GWYH_HANDLER_WILDCARDS_OFF',
         `These patterns are matched literally: ${[...this.literalPatterns].join(', ')}. Set "wildcards" to true to ` +
-        'match "*" and ">" as NATS does.'
-      );
+          'match "*" and ">" as NATS does.',
+      ];
     }
     if (this.globPatterns.size > 0) {
-      yield (
+      yield [
+        'GWYH_HANDLER_PATTERN_GLOB',
         `Gwyh does not match globs as Redis does, so it takes them literally in ${listPatterns([...this.globPatterns])}. ` +
-        'With "wildcards: true", a wildcard is a whole token between dots: emit "cache.user", and handle "cache.>".'
-      );
+          'With "wildcards: true", a wildcard is a whole token between dots: emit "cache.user", and handle "cache.>".',
+      ];
     }
     if (this.regExpPatterns.size > 0) {
-      yield (
+      yield [
+        'GWYH_HANDLER_PATTERN_REGEXP',
         `Gwyh does not match regular expressions, so it will not run the handlers of ${[...this.regExpPatterns].join(', ')}. ` +
-        'List the patterns in an array, or set "wildcards" to true and use a pattern such as "order.>". If Kafka ' +
-        'serves a handler, name that transport: @EventPattern(pattern, Transport.KAFKA).'
-      );
+          'List the patterns in an array, or set "wildcards" to true and use a pattern such as "order.>". If Kafka ' +
+          'serves a handler, name that transport: @EventPattern(pattern, Transport.KAFKA).',
+      ];
     }
     if (this.incompletePatterns.size > 0) {
-      yield `A part of these patterns is undefined: ${listPatterns([...this.incompletePatterns])}. ${UNDEFINED_FIX}`;
+      yield [
+        'GWYH_HANDLER_PATTERN_UNDEFINED',
+        `A part of these patterns is undefined: ${listPatterns([...this.incompletePatterns])}. ${UNDEFINED_FIX}`,
+      ];
     }
-    yield* this.typoWarnings;
+    for (const message of this.typoWarnings) yield ['GWYH_HANDLER_OPTION_MISSPELLED', message];
     if (this.skipsOverride) {
-      yield (
+      yield [
+        'GWYH_MODULE_OVERRIDE_UNUSED',
         'A subclass of GwyhServer overrides handleEvent(), but events reach their handlers without it. ' +
-        'Override addHandler() instead and wrap each handler there, or use an interceptor.'
-      );
+          'Override addHandler() instead and wrap each handler there, or use an interceptor.',
+      ];
     }
     const hasRetries = defaults.attempts > 1 || defaults.backoff !== undefined;
     // An application without event handlers may share its options with the workers.
     if (hasRetries && !this.hasGroupHandler && this.plainPatterns.size > 0) {
-      yield (
+      yield [
+        'GWYH_HANDLER_RETRIES_IGNORED',
         `"${defaults.attempts > 1 ? 'attempts' : 'backoff'}" has no effect, because only queue groups retry. The ` +
-        `handlers of ${listPatterns([...this.plainPatterns])} run each event once, on every instance. Give them a ` +
-        '"queue", or confirm this with { queue: false } in their extras.'
-      );
+          `handlers of ${listPatterns([...this.plainPatterns])} run each event once, on every instance. Give them a ` +
+          '"queue", or confirm this with { queue: false } in their extras.',
+      ];
     }
   }
 }

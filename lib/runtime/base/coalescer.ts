@@ -4,7 +4,7 @@ export interface Clock {
 }
 
 interface CoalescerOptions<T> {
-  /** How long the first value waits for others, ms. Default: 0. */
+  /** How long the first value waits for others, ms. With 0, it waits for the next timer. Default: it does not wait. */
   readonly collectMs?: number;
   /** Min time between two calls of `emit`, ms. */
   readonly intervalMs: number;
@@ -24,12 +24,12 @@ export class Coalescer<T> {
   ) {}
 
   add(value: T): void {
-    const { collectMs = 0, intervalMs, merge } = this.options;
+    const { collectMs, intervalMs, merge } = this.options;
     this.pending = merge(this.pending, value);
     if (this.cancel !== undefined) return;
     const now = this.clock.now();
-    const at = Math.max(now + collectMs, this.emittedAt + intervalMs);
-    if (at > now) this.cancel = this.clock.schedule(at, this.reportPending);
+    const at = Math.max(now + (collectMs ?? 0), this.emittedAt + intervalMs);
+    if (at > now || collectMs !== undefined) this.cancel = this.clock.schedule(at, this.reportPending);
     else this.reportPending();
   }
 
@@ -49,4 +49,19 @@ export class Coalescer<T> {
     this.reportPending();
     this.emittedAt = -Infinity;
   }
+}
+
+/** A `merge` for items that are counted by key. It keeps the first item of each key, for at most `maxKeys` keys. */
+export function mergeCounts<Item extends { count: number }>(
+  pending: Map<string, Item> | undefined,
+  next: Map<string, Item>,
+  maxKeys = Infinity,
+): Map<string, Item> {
+  if (pending === undefined) return next;
+  for (const [key, item] of next) {
+    const first = pending.get(key);
+    if (first !== undefined) first.count += item.count;
+    else if (pending.size < maxKeys) pending.set(key, item);
+  }
+  return pending;
 }

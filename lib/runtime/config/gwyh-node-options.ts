@@ -96,6 +96,11 @@ export interface GwyhNodeOptions {
   observer?: boolean;
   /** Receives log messages. Default: stderr, or Nest's logger in `GwyhModule`. */
   logger?: GwyhLogger;
+  /**
+   * Codes of warnings and errors that are not logged, such as `GWYH_CLUSTER_SINGLE_REPLICA`. Also applies to the caches,
+   * servers, clients and adapters of this node. An unknown code draws a warning. Default: none.
+   */
+  mutedWarnings?: readonly string[];
   /** Network, clock and source of randomness. Default: UDP sockets. Tests can pass a `VirtualNetwork`. */
   network?: DatagramNetwork;
 }

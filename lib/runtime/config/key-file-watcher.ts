@@ -63,6 +63,7 @@ export class KeyFileWatcher {
         return this.refuse('A passphrase cannot replace all keys at once. Keep a current key, or use a "hex:" key.');
       }
       this.settings.logger.warn(
+        'GWYH_CONFIG_KEYS_REPLACED',
         `${KEYS_FILE_VARIABLE} has none of its previous keys. Nodes without the new keys will be unreachable.`,
       );
     }
@@ -73,6 +74,9 @@ export class KeyFileWatcher {
   private refuse(reason: string): void {
     if (this.isStopped) return;
     this.isInvalid = true;
-    this.settings.logger.warn(`Cannot reload ${KEYS_FILE_VARIABLE}, so the current keys stay in use. ${reason}`);
+    this.settings.logger.warn(
+      'GWYH_CONFIG_KEY_FILE_UNREADABLE',
+      `Cannot reload ${KEYS_FILE_VARIABLE}, so the current keys stay in use. ${reason}`,
+    );
   }
 }

@@ -3,7 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { MAX_KEYS } from '../../engine/index.js';
 import { GwyhOptionsError, REDACTED } from '../base/errors.js';
-import type { GwyhLogger } from '../base/logger.js';
+import { Log } from '../base/log.js';
 import { MIN_PASSPHRASE, rawBytes } from './cluster-keys.js';
 import type { Environment } from './option-reader.js';
 import { KEYS_FILE_VARIABLE } from './option-table.js';
@@ -18,15 +18,19 @@ const RAW_PREFIX = /^(?:hex|base64):/;
 const EMBEDDED_RAW_KEY = /(?:hex|base64)\s*[:=]\s*[\w+/-]{40}/i;
 const FILE_PATH = /^(?:\.{0,2}\/|~\/|[A-Za-z]:\\|file:\/)[\w./\\ -]+$/;
 const RAW_FIX = 'use "hex:" with 64 hex digits or "base64:" with 32 bytes in base64, without quotes or other text.';
-const SILENT: GwyhLogger = { log() {}, warn() {}, error() {} };
+const SILENT = new Log({ warn() {} }, []);
 
 /** Reads keys from the option, GWYH_KEYS or GWYH_KEYS_FILE, in that order. */
-export function resolveKeys(option: unknown, environment: Environment, logger: GwyhLogger): string[] | undefined {
+export function resolveKeys(option: unknown, environment: Environment, logger: Log): string[] | undefined {
   const value = reveal(option);
   if (value !== undefined) return parseKeys(value, logger);
   const { GWYH_KEYS: list, [KEYS_FILE_VARIABLE]: path = '' } = environment;
   if (list?.trim()) {
-    if (!isUnset(path)) logger.warn(`Ignoring ${KEYS_FILE_VARIABLE} because GWYH_KEYS is set. Set only one of them.`);
+    if (!isUnset(path))
+      logger.warn(
+        'GWYH_CONFIG_KEY_FILE_IGNORED',
+        `Ignoring ${KEYS_FILE_VARIABLE} because GWYH_KEYS is set. Set only one of them.`,
+      );
     const entries = list.split(',').map(entry => entry.trim());
     return checkKeys(entries.filter(Boolean), 'GWYH_KEYS', logger);
   }
@@ -52,7 +56,7 @@ export async function reloadKeyFile(path: string): Promise<string[] | undefined>
 }
 
 /** Reads an array of keys, or text in the key file format. Errors and warnings never quote a key. */
-export function parseKeys(value: unknown, logger: GwyhLogger): string[] {
+export function parseKeys(value: unknown, logger: Log): string[] {
   return checkKeys(typeof value === 'string' ? splitKeyText(value, 'keys') : value, 'keys', logger);
 }
 
@@ -60,7 +64,7 @@ function reveal(option: unknown): unknown {
   return (option instanceof Secret ? option.reveal() : option) ?? undefined;
 }
 
-function checkKeys(entries: unknown, source: string, logger: GwyhLogger): string[] {
+function checkKeys(entries: unknown, source: string, logger: Log): string[] {
   const keys = Array.isArray(entries)
     ? [...entries].flatMap((entry, i) => readEntry(entry, `${source}[${i}]`, logger))
     : [];
@@ -71,7 +75,7 @@ function checkKeys(entries: unknown, source: string, logger: GwyhLogger): string
   return keys;
 }
 
-function readEntry(entry: unknown, source: string, logger: GwyhLogger): string[] {
+function readEntry(entry: unknown, source: string, logger: Log): string[] {
   if (entry === undefined) {
     throw new GwyhOptionsError(source, entry, 'a key must be a string. Is the environment variable set?');
   }
@@ -93,6 +97,7 @@ function readEntry(entry: unknown, source: string, logger: GwyhLogger): string[]
   const mistake = findPassphraseMistake(entry);
   if (mistake !== undefined) {
     logger.warn(
+      'GWYH_CONFIG_KEY_SUSPICIOUS',
       `${source} ${mistake}. The text is used as a passphrase exactly as written. Correcting it changes the key, so ` +
         'use key rotation in a running cluster.',
     );
@@ -147,7 +152,7 @@ function splitKeyText(text: string, source: string): unknown[] {
   });
 }
 
-function parseKeyFile(path: string, bytes: Buffer, logger: GwyhLogger): string[] {
+function parseKeyFile(path: string, bytes: Buffer, logger: Log): string[] {
   // Windows PowerShell redirects output as UTF-16 with a byte order mark.
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8';
   const text = new TextDecoder(encoding).decode(bytes);

@@ -12,6 +12,7 @@ import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
 import { fitsBytes } from '../base/text-size.js';
 import { type HostPort, isLoopbackHost } from '../network/host-port.js';
 import { consoleLogger, type GwyhLogger } from '../base/logger.js';
+import { Log } from '../base/log.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { DEFAULT_PORT, parseBind, parsePeers } from './addresses.js';
 import type { GwyhNodeOptionsInput } from './gwyh-node-options.js';
@@ -28,6 +29,7 @@ import {
 } from './option-reader.js';
 import {
   DETECTION_OPTIONS,
+  LOG_OPTIONS,
   NODE_OPTION_PATHS,
   NODE_OPTIONS,
   REPAIR_CACHE_OPTIONS,
@@ -36,6 +38,7 @@ import {
 import { boolean } from './scalars.js';
 import { Secret } from './secret.js';
 import { findMistake, isUnset, unquote } from './spelling.js';
+import { warnOfUnknownCodes } from './muted-warnings.js';
 
 /** Validated options, with environment variables and defaults applied. */
 export interface NodeSettings extends ValuesOf<typeof NODE_OPTIONS> {
@@ -55,7 +58,9 @@ export interface NodeSettings extends ValuesOf<typeof NODE_OPTIONS> {
   readonly heartbeat: HeartbeatOptions;
   readonly repairCache: { readonly maxBytes: number; readonly maxAgeMs: number };
   readonly observer: boolean;
-  readonly logger: GwyhLogger;
+  readonly logger: Log;
+  /** What `logger` writes to. Only for `GwyhNode.logger`. */
+  readonly givenLogger: GwyhLogger;
   readonly network: DatagramNetwork;
 }
 
@@ -76,13 +81,15 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
   if (typeof options !== 'object' || options === null)
     throw new GwyhOptionsError('options', REDACTED, 'use an object.');
   checkNames(options, NODE_OPTION_PATHS);
-  const logger = withMethods('logger', options.logger ?? consoleLogger, ['log', 'warn', 'error']);
+  const givenLogger = withMethods('logger', options.logger ?? consoleLogger, ['log', 'warn', 'error']);
+  const logger = createLog(givenLogger, options, environment);
   // Comes first because a misspelled variable may explain an error below.
   warnOfUnknownVariables(environment, logger);
   const keys = resolveKeys(options.keys, environment, logger);
   const bind = findValue('bind', options, environment);
   const peers = findValue('peers', options, environment);
   const scalars = readOptions(NODE_OPTIONS, options, environment);
+  warnOfUnknownCodes(scalars.mutedWarnings, logger);
   return {
     ...scalars,
     bind: resolveBind(bind, keys !== undefined),
@@ -102,8 +109,14 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
     repairCache: resolveRepairCache(options, environment, scalars.maxMessageBytes),
     observer: !isUnset(options.observer) && boolean(options.observer, 'observer'),
     logger,
+    givenLogger,
     network: withMethods('network', options.network ?? udpNetwork, NETWORK_METHODS),
   };
+}
+
+/** A log that omits the `mutedWarnings` of these options. Where a node exists, use `logOf()`. */
+export function createLog(logger: GwyhLogger, options: GwyhNodeOptionsInput, environment: Environment): Log {
+  return new Log(logger, readOptions(LOG_OPTIONS, options, environment).mutedWarnings);
 }
 
 /** By default only an offloaded socket probes larger sizes, because a probe that may be fragmented proves nothing. */
@@ -121,12 +134,7 @@ function resolveBind(given: GivenValue | undefined, hasKeys: boolean): HostPort 
 }
 
 /** Nodes compare names byte for byte, so an odd spelling is kept and only warned about. */
-function resolveName(
-  path: 'zone' | 'cluster',
-  option: unknown,
-  variable: string | undefined,
-  logger: GwyhLogger,
-): string {
+function resolveName(path: 'zone' | 'cluster', option: unknown, variable: string | undefined, logger: Log): string {
   const name = option ?? (variable || 'default');
   const source = name === option ? path : variableOf(path);
   if (typeof name !== 'string' || name === '' || !fitsBytes(name, MAX_NAME_BYTES[path])) {
@@ -135,6 +143,7 @@ function resolveName(
   const mistake = findMistake(name);
   if (mistake !== undefined) {
     logger.warn(
+      'GWYH_CONFIG_NAME_SUSPICIOUS',
       `${source} ${describeValue(name)} ${mistake}. The name is used exactly as written, so nodes that spell it ` +
         `differently are in another ${path}. Correct it on all nodes together.`,
     );

@@ -1,7 +1,7 @@
 import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
 import { isSequence } from '../base/is-sequence.js';
 import { MAX_PARSED_LENGTH } from '../base/text-size.js';
-import type { GwyhLogger } from '../base/logger.js';
+import type { Log } from '../base/log.js';
 import { variableOf, VARIABLES } from './option-table.js';
 import type { OptionParser } from './scalars.js';
 import { isUnset, nearestName } from './spelling.js';
@@ -81,7 +81,7 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Logs names only, because a value may be a key. */
-export function warnOfUnknownVariables(environment: Environment, logger: GwyhLogger): void {
+export function warnOfUnknownVariables(environment: Environment, logger: Log): void {
   for (const name of Object.keys(environment).filter(each => /^GWYH_/i.test(each))) {
     const value = environment[name];
     // Windows ignores the case of variable names.
@@ -91,7 +91,10 @@ export function warnOfUnknownVariables(environment: Environment, logger: GwyhLog
     const nearest =
       SYNONYMS.find(([pattern]) => pattern.test(suffix))?.[1] ?? nearestName(suffix, VARIABLES.map(suffixOf));
     const hint = nearest === undefined ? `Known variables: ${VARIABLES.join(', ')}.` : `Did you mean GWYH_${nearest}?`;
-    logger.warn(`Ignoring unknown environment variable ${describeValue(name)}. ${hint}`);
+    logger.warn(
+      'GWYH_CONFIG_UNKNOWN_VARIABLE',
+      `Ignoring unknown environment variable ${describeValue(name)}. ${hint}`,
+    );
   }
 }
 

@@ -5,6 +5,7 @@ import { parseExpectedGroups } from './expected-groups.js';
 import { parseQueue } from './queue.js';
 import { boolean, BYTES, delay, integer, MILLISECONDS, oneOf } from './scalars.js';
 import { NO_TAGS, parseTags } from './tags.js';
+import { parseMutedWarnings } from './muted-warnings.js';
 
 export const MAX_CONCURRENCY = 1_000_000_000;
 export const MAX_ATTEMPTS = 100;
@@ -13,8 +14,14 @@ export const MAX_ATTEMPTS = 100;
 // variable and the field in the settings. Then document it in the public options interface and in
 // docs/reference/options.md.
 
+/** Read before the other options, which may draw warnings. */
+export const LOG_OPTIONS = {
+  mutedWarnings: { parse: parseMutedWarnings, default: [] as readonly string[] },
+};
+
 /** Scalar options that become fields of `NodeSettings`. */
 export const NODE_OPTIONS = {
+  ...LOG_OPTIONS,
   // The default is read from package.json.
   service: { parse: parseService, default: undefined },
   advertise: { parse: parseAdvertise, default: undefined },

@@ -1,7 +1,7 @@
 import { MAX_SCOPE_ZONES, MAX_ZONE_BYTES } from '../../engine/index.js';
 import { describeValue, GwyhOptionsError } from '../base/errors.js';
 import { fitsBytes, MAX_PARSED_LENGTH } from '../base/text-size.js';
-import type { GwyhLogger } from '../base/logger.js';
+import type { Log } from '../base/log.js';
 import { parseJsonArray, unquote } from './spelling.js';
 
 /** Validates the target zones of a broadcast. Array entries are used verbatim. */
@@ -38,7 +38,7 @@ export class ZoneSpellings {
   private readonly seen = new Set<string>();
   private readonly firstSpellings = new Map<string, string>();
 
-  constructor(private readonly logger: GwyhLogger) {}
+  constructor(private readonly logger: Log) {}
 
   note(zone: string): void {
     if (this.seen.has(zone) || this.seen.size >= MAX_TRACKED_ZONES) return;
@@ -50,6 +50,7 @@ export class ZoneSpellings {
       return;
     }
     this.logger.warn(
+      'GWYH_CONFIG_ZONE_SPELLING',
       `Zones ${describeValue(first)} and ${describeValue(zone)} differ only in case, quotes, whitespace or Unicode ` +
         'form, but are separate zones: events sent to one are not handled in the other. Use one spelling everywhere.',
     );

@@ -55,6 +55,7 @@ export class Ending {
     this.warnedWaiting = waiting;
     if (!hasGrown) return false;
     this.parts.settings.logger.warn(
+      'GWYH_SHUTDOWN_SERVICE_ABSENT',
       `Still closing: events for services without a replica (${waiting}) will be lost if this process is killed now. Start those services.`,
     );
     return true;

@@ -15,6 +15,7 @@ import type { CacheStatus } from '../requests/status/cache-status.js';
 import type { MemberLabels } from '../monitoring/warnings/member-labels.js';
 import type { Connectivity } from './connectivity.js';
 import type { BeginEnclosure } from '../base/handler-enclosure.js';
+import type { Log } from '../base/log.js';
 
 /** The node's property. A subclass cannot have taken a symbol, and the ESM and CommonJS builds share a registered one. */
 export const INTERNALS = Symbol.for('nestjs-gwyh.internals');
@@ -25,6 +26,7 @@ export const INTERNALS = Symbol.for('nestjs-gwyh.internals');
  */
 export interface NodeInternals {
   readonly kind: 'node' | 'stand-in';
+  readonly logger: Log;
   readonly meters: Meters;
   readonly labels: Pick<MemberLabels, 'labelOf'>;
   readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;

@@ -48,6 +48,10 @@ export class OwnInternals implements NodeInternals {
     this.emitEvent = host.emitEvent;
   }
 
+  get logger(): NodeInternals['logger'] {
+    return this.#parts.settings.logger;
+  }
+
   get joinState(): NodeInternals['joinState'] {
     return this.#parts.joinState;
   }

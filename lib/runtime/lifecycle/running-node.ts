@@ -133,7 +133,8 @@ export class RunningNode {
   start(rotateKeys: (keys: readonly string[]) => Promise<void>): void {
     const { settings, queue } = this.parts;
     if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, rotateKeys);
-    if (settings.network === udpNetwork) this.cancelExitWarning = warnAtExit(() => this.losesEventsAtExit());
+    if (settings.network === udpNetwork)
+      this.cancelExitWarning = warnAtExit(() => this.losesEventsAtExit(), settings.logger);
     this.seeds.start();
     queue.retry();
   }
@@ -275,12 +276,14 @@ export class RunningNode {
         return this.connectionWarnings.clockSkew(event.endpoint, event.skewMs);
       case 'narrow_path':
         return parts.labels.warn(
+          'GWYH_NETWORK_MTU_TOO_SMALL',
           `The path to node ${event.id} drops UDP datagrams above ${event.maxBytes} bytes. ` +
             'Small events still pass, but those that do not fit one such datagram cannot use this path. ' +
             'Raise the MTU of the network or tunnel to 1280 or more.',
         );
       case 'runs_dropped':
         return parts.labels.warn(
+          'GWYH_NETWORK_OFFLOAD_DROPPED',
           `The path to node ${event.id} drops datagrams that are sent with segmentation offload. ` +
             'They are now sent one by one, which costs more CPU time. ' +
             'Update the network driver or plugin, or set "offload: false".',

@@ -1,5 +1,5 @@
 import type { MissedEvent, MissedInfo, MissedReason } from '../../engine/index.js';
-import type { GwyhLogger } from '../base/logger.js';
+import type { Log } from '../base/log.js';
 import { type Clock, Coalescer } from '../base/coalescer.js';
 
 /** Losses found within this many ms of the first are reported with it: one outage affects many origins. */
@@ -43,10 +43,10 @@ export class MissedNotifier {
 
   constructor(
     clock: Clock,
-    private readonly logger: Pick<GwyhLogger, 'warn'>,
+    private readonly logger: Pick<Log, 'warn'>,
     notify: (info: MissedInfo) => void,
   ) {
-    const log = (info: MissedInfo): void => logger.warn(describeMissed(info));
+    const log = (info: MissedInfo): void => logger.warn('GWYH_EVENT_MISSED', describeMissed(info));
     const logOptions = { intervalMs: LOG_INTERVAL_MS, merge: mergeMissed, emit: log };
     const emit = (info: MissedInfo): void => {
       this.raised++;
@@ -75,6 +75,7 @@ export class MissedNotifier {
   /** Reports the events from before a late first join, to the application and to these channels. */
   addLateJoin(apartMs: number, channels: readonly string[]): void {
     this.logger.warn(
+      'GWYH_CLUSTER_LATE_JOIN',
       `Missed events: this instance ran beside others for ${Math.round(apartMs / 1_000)} s before it joined them. ` +
         'Check "peers" (GWYH_PEERS), DNS and the firewall.',
     );

@@ -3,7 +3,7 @@ import { cutForLog } from '../base/text-size.js';
 import { type BroadcastEvent, type BroadcastMeta, type LostMessage, type MissedInfo, put } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
-import type { GwyhLogger } from '../base/logger.js';
+import type { Log } from '../base/log.js';
 import type { MemberInfo } from '../members/member-info.js';
 
 /**
@@ -79,7 +79,7 @@ export class NodeListeners {
   private readonly members = new Map<string, ListenerList<MemberInfo>>();
   private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
 
-  constructor(private readonly logger: GwyhLogger) {}
+  constructor(private readonly logger: Log) {}
 
   /** A further list, whose listeners' errors are counted and logged too. */
   createList<Value, More = void>(): ListenerList<Value, More> {
@@ -116,6 +116,9 @@ export class NodeListeners {
     this.errors++;
     // Under Jest, errors from Node.js itself belong to another realm.
     const isError = types.isNativeError(error) || error instanceof Error;
-    this.logger.error(`A listener threw: ${cutForLog(format('%s', isError ? error.stack : error))}`);
+    this.logger.error(
+      'GWYH_EVENT_LISTENER_FAILED',
+      `A listener threw: ${cutForLog(format('%s', isError ? error.stack : error))}`,
+    );
   }
 }

@@ -1,4 +1,4 @@
-import { type Timer, TimerHeap } from '../../engine/index.js';
+import { Timer, TimerHeap } from '../../engine/index.js';
 import type { DatagramNetwork } from '../network/datagram-network.js';
 
 /** Runs many timers on one timer of the network's clock. */
@@ -22,6 +22,13 @@ export class Scheduler {
   /** Sets the timer, unless it is set. */
   after(timer: Timer, ms: number): void {
     if (!timer.isSet) this.at(timer, this.now() + ms);
+  }
+
+  /** Like the clock's method, but the callback does not run after `stop()`. */
+  schedule(at: number, callback: () => void): () => void {
+    const timer = new Timer(callback);
+    this.at(timer, at);
+    return () => this.cancel(timer);
   }
 
   /** Leaves the clock's timer armed: one idle wake-up is cheaper than re-arming it for every request. */

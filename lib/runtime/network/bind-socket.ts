@@ -9,7 +9,7 @@ import {
 import { GwyhBindError } from '../base/errors.js';
 import { FallbackSocket } from './fallback-socket.js';
 import { formatHostPort, type HostPort } from './host-port.js';
-import type { GwyhLogger } from '../base/logger.js';
+import type { Log } from '../base/log.js';
 import { logSocketErrors } from './socket-error-log.js';
 
 /** How long to wait for a required port, ms: after a hot reload the previous process is still closing. */
@@ -27,7 +27,7 @@ interface BindSettings {
   readonly advertise: unknown;
   readonly offload: boolean;
   readonly network: DatagramNetwork;
-  readonly logger: GwyhLogger;
+  readonly logger: Log;
 }
 
 /**
@@ -46,7 +46,10 @@ export async function bindSocket(
     const log = logSocketErrors(settings.logger, settings.network);
     socket.onError?.((code, to) => {
       if (code === OFFLOAD_REFUSED) {
-        settings.logger.warn(`Segmentation offload is now off: ${socket.offload?.obstacle}. Nothing was lost.`);
+        settings.logger.warn(
+          'GWYH_NETWORK_OFFLOAD_DISABLED',
+          `Segmentation offload is now off: ${socket.offload?.obstacle}. Nothing was lost.`,
+        );
       } else if (code === 'ECONNREFUSED' && to !== undefined) onClosedPort(to);
       else log(code, to);
     });

@@ -1,6 +1,6 @@
 import { type Endpoint, formatEndpoint, randomUnit } from '../../engine/index.js';
 import type { DatagramListener, DatagramNetwork, DatagramSocket, SocketErrorListener } from './datagram-network.js';
-import type { GwyhLogger } from '../base/logger.js';
+import type { Log } from '../base/log.js';
 
 /**
  * How often the preferred port is retried, ms, with 50% jitter. Trades wasted binds against the time that nodes need to
@@ -45,7 +45,7 @@ export class FallbackSocket implements DatagramSocket {
    */
   constructor(
     private readonly network: DatagramNetwork,
-    private readonly logger: GwyhLogger,
+    private readonly logger: Log,
     private readonly home: Endpoint,
     private socket: DatagramSocket,
     private readonly onDatagram: DatagramListener,

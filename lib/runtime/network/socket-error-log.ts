@@ -1,7 +1,7 @@
 import { formatEndpoint } from '../../engine/index.js';
 import type { DatagramNetwork, SocketErrorListener } from './datagram-network.js';
 import { LogThrottle } from '../base/log-throttle.js';
-import type { GwyhLogger } from '../base/logger.js';
+import type { Log } from '../base/log.js';
 
 /** Minimum time between two warnings for one error code, ms. */
 const WARN_MS = 60_000;
@@ -19,12 +19,15 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 /** Returns a listener that logs each error code at most once a minute. */
-export function logSocketErrors(logger: GwyhLogger, clock: Pick<DatagramNetwork, 'now'>): SocketErrorListener {
+export function logSocketErrors(logger: Log, clock: Pick<DatagramNetwork, 'now'>): SocketErrorListener {
   const throttle = new LogThrottle(clock, WARN_MS);
   return (code, to) => {
     if (!throttle.admit(code)) return;
     const failure = to === undefined ? 'UDP socket error' : `Cannot send to ${formatEndpoint(to)}`;
     const remedy = code in REMEDIES ? ` ${REMEDIES[code]}` : '';
-    logger.warn(`${failure} (${code}).${remedy} The "sendErrors" metric counts every occurrence.`);
+    logger.warn(
+      'GWYH_NETWORK_SOCKET_ERROR',
+      `${failure} (${code}).${remedy} The "sendErrors" metric counts every occurrence.`,
+    );
   };
 }

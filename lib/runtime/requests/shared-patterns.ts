@@ -30,6 +30,7 @@ export class SharedPatterns {
     if (services.size < 2 || this.warned.has(name) || this.warned.size >= MAX_WARNINGS) return;
     this.warned.add(name);
     this.parts.settings.logger.warn(
+      'GWYH_REQUEST_PATTERN_SHARED',
       `Several services answer ${describeValue(name)}, and send() may ask any of them: ${[...services].sort().map(describeValue).join(', ')}. ` +
         'To ask one, use GwyhModule.registerClients() or client.forService().',
     );

@@ -140,7 +140,7 @@ describe('two stores of one instance with the same keys', () => {
       'are told to use a namespace',
       ['same', 'same'],
       20,
-      [expect.stringMatching(/^Two GwyhKeyvStores.*own "namespace"\.$/)],
+      [expect.stringMatching(/^Two GwyhKeyvStores.*own "namespace"\. \[GWYH_KEYV_REPEATED_EVICTIONS\]$/)],
     ],
     ['keep their entries in separate namespaces', ['products', 'users'], 2, []],
   ])('%s', async (_title, namespaces, expectedLoads, expectedWarnings) => {

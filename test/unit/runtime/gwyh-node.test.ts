@@ -133,7 +133,7 @@ describe('a node that cannot do what it is told', () => {
     expect(await network.runUntil(() => node.isReady, 10_000)).toBe(true);
     await network.run(50_000);
     expect(warnings()).toEqual([
-      'warn Cannot resolve the peer "nowhere.test:1" (ENOTFOUND). Retrying; check "peers" (GWYH_PEERS).',
+      'warn Cannot resolve the peer "nowhere.test:1" (ENOTFOUND). Retrying; check "peers" (GWYH_PEERS). [GWYH_NETWORK_LOOKUP_FAILED]',
     ]);
   });
 
@@ -152,7 +152,7 @@ describe('a node that cannot do what it is told', () => {
     const told = warnings().filter(line => line.includes('Cannot authenticate'));
     expect(told).toEqual([
       'warn Cannot authenticate datagrams from 10.0.0.2:6969 with any configured key. ' +
-        'Check that "keys" and "cluster" are the same everywhere.',
+        'Check that "keys" and "cluster" are the same everywhere. [GWYH_CLUSTER_KEY_MISMATCH]',
     ]);
     expect(nodes.map(node => node.isReady)).toEqual([false, false]);
   });
@@ -184,7 +184,7 @@ describe('a node that cannot do what it is told', () => {
     await network.run(5_000);
     expect(warnings()).toEqual([
       'warn The clock of 10.0.0.2:6969 differs from ours by 600 s, more than "timeLockMs" (60000 ms) allows. ' +
-        'Synchronize the clocks, or raise the limit.',
+        'Synchronize the clocks, or raise the limit. [GWYH_CLUSTER_CLOCK_SKEW]',
     ]);
   });
 });

@@ -94,7 +94,7 @@ export class EventDispatcher implements EventRouteHost {
       hookFailed: (pattern, error) => this.handlerRejected(pattern, error),
       dropUndecodable: (error, meta) => this.dropUndecodable(error, meta),
     });
-    this.undecodable = new ThrottledWarning(logger);
+    this.undecodable = new ThrottledWarning(logger, 'GWYH_EVENT_UNDECODABLE');
     this.ignoreEvents = this.internals.onBroadcastEvent(event => this.receive(event));
     // The handlers are not known yet.
     this.withdrawInterest = this.internals.announceInterest(this);
@@ -198,7 +198,10 @@ export class EventDispatcher implements EventRouteHost {
 
   handlerRejected(pattern: string, error: unknown): void {
     this.counters.handlerErrors++;
-    this.host.logger.error(`Event "${pattern}" could not be handled: ${describeHandlerError(error)}`);
+    this.host.logger.error(
+      'GWYH_HANDLER_DISPATCH_FAILED',
+      `Event "${pattern}" could not be handled: ${describeHandlerError(error)}`,
+    );
   }
 
   streamFailed(pattern: string, error: unknown): void {
@@ -391,7 +394,7 @@ export class EventDispatcher implements EventRouteHost {
     const quoted = JSON.stringify(pattern.slice(0, MAX_LOGGED_LENGTH));
     if (this.loggedPatterns.has(quoted)) return;
     this.loggedPatterns.add(quoted);
-    this.host.logger.debug?.(`No handler for ${quoted} on this node: events with this pattern are ignored`);
+    this.host.logger.debug(`No handler for ${quoted} on this node: events with this pattern are ignored`);
   }
 
   private dropUndecodable(error: unknown, meta: BroadcastMeta, unlock?: () => void): void {

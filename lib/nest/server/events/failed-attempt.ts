@@ -1,5 +1,5 @@
 import { describeValue } from '../../../runtime/base/errors.js';
-import type { GwyhLogger } from '../../../runtime/index.js';
+import type { Log } from '../../../runtime/base/log.js';
 import { describeError, type HandlerFailure, NO_GROUP } from '../../../runtime/messaging/group-messages.js';
 import type { GwyhContext } from '../../context/gwyh.context.js';
 import { describeHandlerError, summarizeError } from '../errors/handler-errors.js';
@@ -20,14 +20,17 @@ export interface FailedAttempt {
 }
 
 /** Logs the attempt, and returns what its owner is told. The event is retried if any failed handler wants that. */
-export async function reportFailedAttempt(attempt: FailedAttempt, logger: GwyhLogger): Promise<HandlerFailure> {
+export async function reportFailedAttempt(attempt: FailedAttempt, logger: Log): Promise<HandlerFailure> {
   const { context, group, attempts, thrown } = attempt;
   const subject = `Event ${describeValue(context.getPattern())} with id ${context.getEventId()}`;
   const isRetryable = async ({ error, retryIf }: Thrown): Promise<unknown> => {
     try {
       return retryIf === undefined || (await retryIf(error));
     } catch (fault) {
-      logger.error(`${subject} may be retried, because "retryIf" has thrown: ${describeHandlerError(fault)}`);
+      logger.error(
+        'GWYH_HANDLER_RETRY_IF_FAILED',
+        `${subject} may be retried, because "retryIf" has thrown: ${describeHandlerError(fault)}`,
+      );
       return true;
     }
   };
@@ -37,6 +40,6 @@ export async function reportFailedAttempt(attempt: FailedAttempt, logger: GwyhLo
   const place = group === NO_GROUP ? '' : ` in queue group ${describeValue(group)}`;
   const count = attempts > 1 ? `, in attempt ${context.getAttempt()} of ${attempts}` : '';
   const verdict = failure.isFinal ? ', and "retryIf" gives it up' : '';
-  logger.error(`${subject} failed${place}${count}${verdict}: ${describeError(failure)}`);
+  logger.error('GWYH_HANDLER_FAILED', `${subject} failed${place}${count}${verdict}: ${describeError(failure)}`);
   return failure;
 }

@@ -74,8 +74,9 @@ export class GroupHandlers {
     const { attempts, backoff } = this.patterns.get(key) ?? wanted;
     if (attempts !== wanted.attempts) {
       this.host.logger.warn(
+        'GWYH_HANDLER_ATTEMPTS_DIFFER',
         `The handlers of ${describeValue(pattern)} in queue group ${describeValue(group)} differ in "attempts", ` +
-          'and the lowest counts. Give each a group of its own.',
+          'and the lowest value applies to all of them. Give each a group of its own.',
       );
     }
     this.patterns.set(key, {
@@ -100,7 +101,10 @@ export class GroupHandlers {
     const { node } = this;
     if (this.patterns.size === 0 || node.isObserver || isVisitor(node)) return;
     if (this.draining !== undefined) {
-      return this.host.logger.warn('This server was closed, so its node has left its queue groups. Create a new node.');
+      return this.host.logger.warn(
+        'GWYH_HANDLER_SERVER_CLOSED',
+        'This server was closed, so its node has left its queue groups. Create a new node.',
+      );
     }
     this.leave ??= internalsOf(node).joinGroups([...this.patterns.values()], (message, event) =>
       this.receive(message, event),
@@ -160,6 +164,7 @@ export class GroupHandlers {
     this.stuck.stop();
     if (unfinished === 0) return;
     this.host.logger.warn(
+      'GWYH_SHUTDOWN_HANDLERS_RUNNING',
       `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms. ` +
         'Closing anyway; raise "gracePeriodMs" to wait longer.',
     );

@@ -3,7 +3,8 @@ import type { IncomingGroupEvent } from '../../../runtime/routing/directory/own-
 import { maskKey } from '../../../runtime/base/mask-key.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import { hasRoom } from '../../../runtime/base/memory-share.js';
-import type { BroadcastMeta, GwyhLogger, GwyhNode } from '../../../runtime/index.js';
+import type { BroadcastMeta, GwyhNode } from '../../../runtime/index.js';
+import type { Log } from '../../../runtime/base/log.js';
 import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { BacklogShares, STOP_SLOWING_MS } from './backlog-shares.js';
@@ -35,12 +36,12 @@ export class HandlerBacklog {
   constructor(
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
-    logger: Pick<GwyhLogger, 'warn'>,
+    logger: Log,
     private readonly isForGroups = false,
   ) {
     this.shares = new BacklogShares(maxBytes);
-    this.overflow = new ThrottledWarning(logger);
-    this.overdue = new ThrottledWarning(logger);
+    this.overflow = new ThrottledWarning(logger, 'GWYH_HANDLER_BACKLOG_FULL');
+    this.overdue = new ThrottledWarning(logger, 'GWYH_HANDLER_BACKLOG_OVERDUE');
   }
 
   /** @param name What its events wait for, as shown in the log. */

@@ -2,7 +2,7 @@ import { describeValue, GwyhOptionsError } from '../../../runtime/base/errors.js
 import { MAX_ATTEMPTS } from '../../../runtime/config/option-table.js';
 import { delay, integer } from '../../../runtime/config/scalars.js';
 import { type Backoff, DEFAULT_BACKOFF } from '../../../runtime/routing/directory/handling.js';
-import type { GwyhLogger } from '../../../runtime/index.js';
+import type { Log } from '../../../runtime/base/log.js';
 import { completeBackoff } from '../../options/backoff.js';
 
 /** How a handler of a queue group is repeated after a failure. */
@@ -26,21 +26,24 @@ export function parseRetries(
   extras: Record<string, unknown>,
   pattern: string,
   isInGroup: boolean,
-  logger: Pick<GwyhLogger, 'warn'>,
+  logger: Log,
   defaults: Retries,
 ): Retries {
   const subject = `The handler of ${describeValue(pattern)}`;
   const given = RETRY_EXTRAS.find(name => extras[name] !== undefined);
   if (given === undefined) return isInGroup ? defaults : RUN_ONCE;
   if (!isInGroup || (extras.attempts === undefined && defaults.attempts === 1)) {
-    logger.warn(`${subject} runs each event once: "${given}" needs ${isInGroup ? '"attempts"' : 'a "queue"'}.`);
+    logger.warn(
+      'GWYH_HANDLER_RETRIES_IGNORED',
+      `${subject} runs each event once: "${given}" needs ${isInGroup ? '"attempts"' : 'a "queue"'}.`,
+    );
     return RUN_ONCE;
   }
   const read = <Value>(name: string, parse: (value: unknown) => Value): Value | undefined => {
     try {
       return extras[name] === undefined ? undefined : parse(extras[name]);
     } catch (error) {
-      logger.warn(`${subject} ignores its "${name}". ${(error as Error).message}`);
+      logger.warn('GWYH_HANDLER_OPTION_INVALID', `${subject} ignores its "${name}". ${(error as Error).message}`);
       return undefined;
     }
   };

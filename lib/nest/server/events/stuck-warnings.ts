@@ -1,5 +1,6 @@
 import { describeValue } from '../../../runtime/base/errors.js';
-import { type GwyhLogger, type GwyhNode, OTHER_PATTERNS } from '../../../runtime/index.js';
+import { type GwyhNode, OTHER_PATTERNS } from '../../../runtime/index.js';
+import type { Log } from '../../../runtime/base/log.js';
 import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
 
 const CHECK_MS = 1_000;
@@ -20,7 +21,7 @@ export class StuckWarnings {
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly logger: Pick<GwyhLogger, 'warn'>,
+    private readonly logger: Log,
   ) {}
 
   /** Call when a handler is about to run. */
@@ -55,6 +56,7 @@ export class StuckWarnings {
     if (stuck === 0 || now - (this.warnedAt.get(meter) ?? -Infinity) < INTERVAL_MS) return;
     this.warnedAt.set(meter, now);
     this.logger.warn(
+      'GWYH_HANDLER_STUCK',
       `Handlers of ${describeValue(labels.pattern)} in queue group ${describeValue(labels.queue ?? OTHER_PATTERNS)} are stuck: ` +
         `${stuck} of ${open} have run for over ${Math.floor(limitMs / 1_000)} s, and ${backlog} events wait for a ` +
         'free slot. Give the calls that they await a timeout.',

@@ -82,6 +82,7 @@ export class RequestHandlers {
     if (entry === undefined || entry.hasMetEvent) return;
     entry.hasMetEvent = true;
     this.host.logger.warn(
+      'GWYH_EVENT_HANDLER_MISMATCH',
       `Ignored the event ${JSON.stringify(name.slice(0, MAX_LOGGED_LENGTH))}: its only handler here is a ` +
         '@MessagePattern(), which emit() does not reach. Use send(), or declare the handler with @EventPattern(). ' +
         'Logged once per handler.',
@@ -106,7 +107,10 @@ export class RequestHandlers {
   serve(isStarting: boolean): void {
     installHandlerObservers();
     if (this.draining !== undefined) {
-      this.host.logger.warn('This server was closed, so its node no longer takes requests. Create a new node.');
+      this.host.logger.warn(
+        'GWYH_HANDLER_SERVER_CLOSED',
+        'This server was closed, so its node no longer takes requests. Create a new node.',
+      );
     }
     const internals = internalsOf(this.node);
     for (const [pattern, entry] of this.handlers) {
@@ -135,6 +139,7 @@ export class RequestHandlers {
     for (const stream of this.streams) this.endIfEndless(stream);
     if (await this.inFlight.settled(timeoutMs)) return;
     this.host.logger.warn(
+      'GWYH_SHUTDOWN_HANDLERS_RUNNING',
       `${this.inFlight.size} request handlers are still running after ${timeoutMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
     );
     for (const { end } of this.streams) end();
@@ -275,7 +280,10 @@ export class RequestHandlers {
   }
 
   private logFailure(request: IncomingRequest, error: unknown): void {
-    this.host.logger.error(`Request ${JSON.stringify(request.name)} failed: ${describeHandlerError(error)}`);
+    this.host.logger.error(
+      'GWYH_HANDLER_FAILED',
+      `Request ${JSON.stringify(request.name)} failed: ${describeHandlerError(error)}`,
+    );
   }
 }
 

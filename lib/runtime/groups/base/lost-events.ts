@@ -1,4 +1,5 @@
-import { type NodeId, Timer } from '../../../engine/index.js';
+import type { NodeId } from '../../../engine/index.js';
+import { Coalescer, mergeCounts } from '../../base/coalescer.js';
 import { describeValue } from '../../base/errors.js';
 import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
 import { describeError, groupEventId, type HandlerError } from '../../messaging/group-messages.js';
@@ -62,14 +63,22 @@ export function explainLoss({ reason, explanation, attempts = 0, error }: Loss):
   return `${text} That was after ${made}. ${cause}`;
 }
 
+/** By reason, group and service. */
+type Batch = Map<string, Loss & { count: number }>;
+
 /** Reports and counts this node's events that may not have run in a group or service, and logs them at most every 10 s. */
 export class LostEvents {
   readonly counters = { groupEventsLost: 0, groupEventsFailed: 0 };
-  private readonly unlogged = new Map<string, Loss & { count: number }>();
-  private quietUntil = -Infinity;
-  private readonly timer = new Timer(() => this.reportPending());
+  private readonly batches: Coalescer<Batch>;
 
-  constructor(private readonly parts: MessagingParts & LossListener) {}
+  constructor(private readonly parts: MessagingParts & LossListener) {
+    this.batches = new Coalescer<Batch>(parts.scheduler, {
+      collectMs: 0,
+      intervalMs: LOG_INTERVAL_MS,
+      merge: (pending, next) => mergeCounts(pending, next, MAX_LINES),
+      emit: batch => this.log(batch),
+    });
+  }
 
   add(loss: Loss): void {
     const { service, group, reason, count = 1 } = loss;
@@ -85,10 +94,7 @@ export class LostEvents {
     if (loss.confirm) return;
     this.counters.groupEventsLost += count;
     const key = `${reason} ${group}\0${service}`;
-    const entry = this.unlogged.get(key);
-    if (entry !== undefined) entry.count += count;
-    else if (this.unlogged.size < MAX_LINES) this.unlogged.set(key, { ...loss, payload: undefined, count });
-    if (!this.timer.isSet) this.parts.scheduler.at(this.timer, Math.max(this.parts.scheduler.now(), this.quietUntil));
+    this.batches.add(new Map([[key, { ...loss, payload: undefined, count }]]));
   }
 
   /** Another node has taken events with it. They are not this application's, so its dead-letter methods get nothing. */
@@ -96,17 +102,19 @@ export class LostEvents {
     this.parts.meters.deliveries.countGivenUp(recipient, 'memberLost', count);
     this.counters.groupEventsLost += count;
     this.parts.settings.logger.warn(
+      'GWYH_GROUP_EVENTS_LOST',
       `Queue group ${describeValue(recipient.group)}: up to ${count === 1 ? '1 event' : `${count} events`} may have ` +
         `been lost with ${node}, which has crashed or is unreachable. It had taken them over from an emitter that ` +
-        'is gone, so no other instance has them. Use an outbox for work that must survive a crash.',
+        'has shut down, so no other instance has them. Use an outbox for work that must survive a crash.',
     );
   }
 
   reportPending(): void {
-    const entries = [...this.unlogged.values()];
-    this.unlogged.clear();
-    this.quietUntil = this.parts.scheduler.now() + LOG_INTERVAL_MS;
-    for (const loss of entries) {
+    this.batches.reportPending();
+  }
+
+  private log(batch: Batch): void {
+    for (const loss of batch.values()) {
       const { service, group, reason, pattern, count } = loss;
       const events =
         count === 1 ? `1 event (${describeValue(pattern)})` : `${count} events (first ${describeValue(pattern)})`;
@@ -117,6 +125,7 @@ export class LostEvents {
       const id = this.eventIdOf(loss);
       const ofId = id === undefined ? '' : ` The ${count === 1 ? 'event' : 'first'} has the id ${id}.`;
       this.parts.settings.logger.warn(
+        'GWYH_GROUP_EVENTS_DROPPED',
         `${subject}: ${events} ${isUncertain ? 'may not have run' : 'did not run'}: ${explainLoss(loss)}${ofId}`,
       );
     }

@@ -129,6 +129,7 @@ export class Closing implements HandOverHost {
     this.warnedCount = count;
     if (!hasGrown) return false;
     this.parts.settings.logger.warn(
+      'GWYH_SHUTDOWN_HANDOVER_PENDING',
       `Still closing: up to ${count === 1 ? '1 event' : `${count} events`} will be lost if this process is killed now, ` +
         'because no member has taken over. Give the process time to stop, or lower "closeTimeoutMs".',
     );

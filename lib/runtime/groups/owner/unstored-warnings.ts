@@ -1,4 +1,4 @@
-import { put, Timer } from '../../../engine/index.js';
+import { Coalescer, mergeCounts } from '../../base/coalescer.js';
 import { describeValue } from '../../base/errors.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 
@@ -13,34 +13,38 @@ const CAUSES = {
 
 export type UnstoredCause = keyof typeof CAUSES;
 
+/** By service and cause. */
+type Batch = Map<string, { service: string; eventId: string; cause: UnstoredCause; count: number }>;
+
 /** Logs the dead letters that no heir has taken, at most every 10 s for each service and cause. */
 export class UnstoredWarnings {
-  private readonly unlogged = new Map<
-    string,
-    { service: string; eventId: string; cause: UnstoredCause; count: number }
-  >();
-  private quietUntil = -Infinity;
-  private readonly timer = new Timer(() => this.reportPending());
+  private readonly batches: Coalescer<Batch>;
 
-  constructor(private readonly parts: MessagingParts) {}
+  constructor(private readonly parts: MessagingParts) {
+    this.batches = new Coalescer<Batch>(parts.scheduler, {
+      collectMs: 0,
+      intervalMs: LOG_INTERVAL_MS,
+      merge: mergeCounts,
+      emit: batch => this.log(batch),
+    });
+  }
 
   add(service: string, eventId: string, cause: UnstoredCause): void {
-    const { scheduler } = this.parts;
-    const key = `${cause} ${service}`;
-    const entry = this.unlogged.get(key) ?? put(this.unlogged, key, { service, eventId, cause, count: 0 });
-    entry.count++;
-    scheduler.at(this.timer, Math.max(scheduler.now(), this.quietUntil));
+    this.batches.add(new Map([[`${cause} ${service}`, { service, eventId, cause, count: 1 }]]));
   }
 
   reportPending(): void {
-    this.quietUntil = this.parts.scheduler.now() + LOG_INTERVAL_MS;
-    for (const { service, eventId, cause, count } of this.unlogged.values()) {
+    this.batches.reportPending();
+  }
+
+  private log(batch: Batch): void {
+    for (const { service, eventId, cause, count } of batch.values()) {
       const letters = count === 1 ? `1 dead letter (${eventId})` : `${count} dead letters (first ${eventId})`;
       this.parts.settings.logger.warn(
+        'GWYH_GROUP_DEAD_LETTERS_LOST',
         `Service ${describeValue(service)} has not taken ${letters} of an instance that is gone: ${CAUSES[cause]}. ` +
           'To store such events here, add an @OnGwyhUndelivered() method to this application.',
       );
     }
-    this.unlogged.clear();
   }
 }

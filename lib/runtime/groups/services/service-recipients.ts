@@ -183,6 +183,7 @@ export class ServiceRecipients {
     if (this.warned.has(service)) return;
     this.warned.offer(service, true);
     this.parts.labels.warn(
+      'GWYH_EVENT_SERVICE_OUTDATED',
       `Service ${describeValue(service)} has members of an earlier release that do not list their handlers. ` +
         'Events for that service reach only their queue groups. Upgrade them.',
     );

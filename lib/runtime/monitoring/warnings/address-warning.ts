@@ -1,11 +1,12 @@
 import { decodeEndpoint, encodeEndpoint } from '../../../engine/index.js';
-import type { GwyhLogger } from '../../base/logger.js';
+import type { Log } from '../../base/log.js';
 import { isWildcardHost } from '../../network/host-port.js';
 
 /** Names the node's own addresses that members would discard when they hear of them by gossip. */
-export function warnOfDiscardedHosts(hosts: readonly string[], logger: GwyhLogger): void {
+export function warnOfDiscardedHosts(hosts: readonly string[], logger: Log): void {
   for (const host of hosts.filter(isDiscarded)) {
     logger.warn(
+      'GWYH_NETWORK_ADDRESS_UNUSABLE',
       `Members do not pass on the address ${host}, so some may never find this node, and miss its events. ` +
         'Set "bind" or "advertise" to an ordinary unicast address.',
     );

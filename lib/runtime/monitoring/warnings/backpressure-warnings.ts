@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/coalescer.js';
 import { LogThrottle } from '../../base/log-throttle.js';
-import type { GwyhLogger } from '../../base/logger.js';
+import type { Log } from '../../base/log.js';
 
 /** Waiting is logged when it adds up to this much within a log interval, ms. A short burst is not worth a line. */
 const LOGGED_MS = 1_000;
@@ -17,7 +17,7 @@ export class BackpressureWarnings {
 
   constructor(
     clock: Clock,
-    private readonly logger: Pick<GwyhLogger, 'warn'>,
+    private readonly logger: Log,
   ) {
     this.throttle = new LogThrottle(clock, LOG_INTERVAL_MS);
   }
@@ -34,6 +34,7 @@ export class BackpressureWarnings {
     this.periodMs += ms;
     if (this.periodMs < LOGGED_MS || !this.throttle.admit()) return;
     this.logger.warn(
+      'GWYH_EVENT_BACKPRESSURE',
       `Backpressure delays emits of ${describe()}, which is not keeping up. Other listeners get the events at once.`,
     );
   }

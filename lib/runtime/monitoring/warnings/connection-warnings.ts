@@ -2,6 +2,7 @@ import { type Endpoint, formatEndpoint, sameEndpoint } from '../../../engine/ind
 import { formatSeed } from '../../network/discovery/seed-provider.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { LogThrottle } from '../../base/log-throttle.js';
+import type { WarningCode } from '../../base/warning-codes.js';
 
 /** Minimum interval between warnings of one kind. */
 const WARN_MS = 60_000;
@@ -50,6 +51,7 @@ export class ConnectionWarnings {
     else return;
     if (now - this.unknownSender!.since < RESTART_GRACE_MS || !this.throttle.admit('keys')) return;
     this.warn(
+      'GWYH_CLUSTER_KEY_MISMATCH',
       `Cannot authenticate datagrams from ${formatEndpoint(endpoint)} with any configured key. ` +
         'Check that "keys" and "cluster" are the same everywhere.',
     );
@@ -59,6 +61,7 @@ export class ConnectionWarnings {
   clockSkew(endpoint: Endpoint, skewMs: number): void {
     if (!this.throttle.admit('clock')) return;
     this.warn(
+      'GWYH_CLUSTER_CLOCK_SKEW',
       `The clock of ${formatEndpoint(endpoint)} differs from ours by ${Math.round(skewMs / 1_000)} s, more than ` +
         `"timeLockMs" (${this.settings.timeLockMs} ms) allows. Synchronize the clocks, or raise the limit.`,
     );
@@ -68,6 +71,7 @@ export class ConnectionWarnings {
   starved(): void {
     if (!this.throttle.admit('cpu')) return;
     this.settings.logger.warn(
+      'GWYH_CLUSTER_CPU_STARVATION',
       'This process is short of CPU: its timers keep firing late, and some members have not answered for seconds. ' +
         'Give it more CPU, shorten its synchronous work, or start fewer instances at once on this machine.',
     );
@@ -91,14 +95,14 @@ export class ConnectionWarnings {
     return this.settings.peers.map(formatSeed).join(', ');
   }
 
-  private warnOfNoPeers(message: string): void {
-    if (!this.hasWarnedOfNoPeers) this.settings.logger.warn(message);
+  private warnOfNoPeers(code: WarningCode, message: string): void {
+    if (!this.hasWarnedOfNoPeers) this.settings.logger.warn(code, message);
     this.hasWarnedOfNoPeers = true;
   }
 
-  private warn(finding: string): void {
+  private warn(code: WarningCode, finding: string): void {
     this.finding = finding;
-    this.settings.logger.warn(finding);
+    this.settings.logger.warn(code, finding);
   }
 
   private listenForSilence(delay: number): void {
@@ -116,12 +120,14 @@ export class ConnectionWarnings {
     if (isPeersDefault && !isDisplaced) {
       if (keys === undefined) return;
       this.warnOfNoPeers(
+        'GWYH_CLUSTER_NO_SEEDS',
         'No peers found and no seeds configured. Set "peers" (GWYH_PEERS), or list this node as a seed on another node.',
       );
       return;
     }
     if (!isDisplaced && this.isSingleReplica()) {
       this.warnOfNoPeers(
+        'GWYH_CLUSTER_SINGLE_REPLICA',
         `The seeds (${this.seedNames}) list only this node. That is normal for a single replica. ` +
           'If other instances are running, check "peers" (GWYH_PEERS).',
       );
@@ -132,6 +138,6 @@ export class ConnectionWarnings {
       'name it in "peers", one has it in "bind", and the others bind port 0.';
     // After a join, the port may be that of a member that has fallen silent.
     const isPortForeign = isDisplaced && !this.hasJoined();
-    logger.warn(`${this.explainIsolation()} Still trying.${isPortForeign ? fix : ''}`);
+    logger.warn('GWYH_CLUSTER_NO_RESPONSE', `${this.explainIsolation()} Still trying.${isPortForeign ? fix : ''}`);
   }
 }

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../engine/index.js';
 import { type Clock, Coalescer } from '../../base/coalescer.js';
 import type { MemberLabels } from './member-labels.js';
+import type { WarningCode } from '../../base/warning-codes.js';
 
 /** Min time between two summaries, ms. */
 const INTERVAL_MS = 30_000;
@@ -26,9 +27,11 @@ export class LeftBehindWarnings {
     private readonly labels: Pick<MemberLabels, 'nameOf' | 'fetchName' | 'warn'>,
   ) {
     this.listeners = this.summarize(
+      'GWYH_EVENT_LISTENER_LEFT_BEHIND',
       '. A listener that is left behind may miss events. Check its network, CPU and handlers, or emit more slowly.',
     );
     this.origins = this.summarize(
+      'GWYH_EVENT_LEFT_BEHIND',
       ', which did not keep up and may miss events. Check its network, CPU and handlers, and "concurrency".',
     );
   }
@@ -47,7 +50,7 @@ export class LeftBehindWarnings {
     this.origins.reportPending();
   }
 
-  private summarize(ending: string): Coalescer<Notes> {
+  private summarize(code: WarningCode, ending: string): Coalescer<Notes> {
     const { labels } = this;
     return new Coalescer<Notes>(this.clock, {
       collectMs: COLLECT_MS,
@@ -62,7 +65,7 @@ export class LeftBehindWarnings {
       emit(notes) {
         const named = [...notes].slice(0, MAX_NAMED).map(([id, note]) => `${labels.nameOf(id)} ${note}`);
         const more = notes.size > MAX_NAMED ? ` (and ${notes.size - MAX_NAMED} more like this)` : '';
-        labels.warn(named.join('; ') + more + ending);
+        labels.warn(code, named.join('; ') + more + ending);
       },
     });
   }

@@ -2,6 +2,7 @@ import type { NodeId } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { describeValue } from '../../base/errors.js';
 import type { MemberName } from '../../members/member-info.js';
+import type { WarningCode } from '../../base/warning-codes.js';
 
 /** How long a warning waits for the name of its member, ms. */
 const NAME_WAIT_MS = 250;
@@ -19,7 +20,7 @@ export interface LabelSource {
 /** Names members by service, host and address. As a logger, it adds them to the `node <id>` in a message. */
 export class MemberLabels {
   /** The timers of the warnings that wait. Their sources are throttled. */
-  private readonly waiting = new Map<string, () => void>();
+  private readonly waiting = new Map<string, { code: WarningCode; cancel: () => void }>();
 
   constructor(
     private readonly settings: Pick<NodeSettings, 'logger' | 'network'>,
@@ -50,24 +51,22 @@ export class MemberLabels {
     this.settings.logger.log(this.complete(message));
   }
 
-  warn(message: string): void {
+  warn(code: WarningCode, message: string): void {
     const { network } = this.settings;
     const id = MENTION.exec(message)?.[0];
-    if (id === undefined || this.waiting.has(message) || !this.source.fetchName(id)) return this.warnNow(message);
-    this.waiting.set(
-      message,
-      network.schedule(network.now() + NAME_WAIT_MS, () => this.warnNow(message)),
-    );
+    if (id === undefined || this.waiting.has(message) || !this.source.fetchName(id)) return this.warnNow(code, message);
+    const cancel = network.schedule(network.now() + NAME_WAIT_MS, () => this.warnNow(code, message));
+    this.waiting.set(message, { code, cancel });
   }
 
   reportPending(): void {
-    for (const message of this.waiting.keys()) this.warnNow(message);
+    for (const [message, { code }] of this.waiting) this.warnNow(code, message);
   }
 
-  private warnNow(message: string): void {
-    this.waiting.get(message)?.();
+  private warnNow(code: WarningCode, message: string): void {
+    this.waiting.get(message)?.cancel();
     this.waiting.delete(message);
-    this.settings.logger.warn(this.complete(message));
+    this.settings.logger.warn(code, this.complete(message));
   }
 
   private complete(message: string): string {

@@ -1,6 +1,6 @@
 import { type Endpoint, formatEndpoint } from '../../../engine/index.js';
 import { SILENT_SEED_MS } from '../../network/discovery/seed-contacts.js';
-import type { GwyhLogger } from '../../base/logger.js';
+import type { Log } from '../../base/log.js';
 import type { LostMembers } from '../../members/lost-members.js';
 import type { MemberLabels } from './member-labels.js';
 
@@ -16,7 +16,7 @@ export class PartitionWarnings {
   private silentSeeds = new Set<string>();
 
   constructor(
-    private readonly logger: Pick<GwyhLogger, 'warn'>,
+    private readonly logger: Log,
     private readonly labels: Pick<MemberLabels, 'nameOf'>,
   ) {}
 
@@ -28,6 +28,7 @@ export class PartitionWarnings {
     if (!isHalf || isSingleCrash || now - this.warnedOfLossAt < AT_ONCE_MS) return;
     this.warnedOfLossAt = now;
     this.logger.warn(
+      'GWYH_CLUSTER_CONTACT_LOST',
       `Lost contact with ${lost.length} of ${lost.length + remaining} members: ` +
         `${summarize(lost.map(id => this.labels.nameOf(id)))}. Unless they have crashed, this instance is cut off ` +
         'from their events and cache invalidations. Check that they are running and reachable over UDP.',
@@ -41,6 +42,7 @@ export class PartitionWarnings {
     this.silentSeeds = new Set(names);
     if (added.length === 0) return;
     this.logger.warn(
+      'GWYH_CLUSTER_SEEDS_SILENT',
       `Some seeds have never answered in ${SILENT_SEED_MS / 60_000} minutes: ${summarize(added)}. Instances there get ` +
         'no events or cache invalidations from this one. Allow UDP in both directions, and check that keys, cluster ' +
         'name and clocks match. If a host is gone, remove it from "peers" (GWYH_PEERS).',

@@ -1,4 +1,4 @@
-import type { GwyhLogger } from '../../base/logger.js';
+import type { Log } from '../../base/log.js';
 
 /**
  * Logs own events that no peer has confirmed. An instance that runs alone would do so forever, so each period of
@@ -10,7 +10,7 @@ export class UndeliveredWarnings {
   private isQuiet = false;
   private count = 0;
 
-  constructor(private readonly logger: GwyhLogger) {}
+  constructor(private readonly logger: Log) {}
 
   add(count: number): void {
     if (count === 0) return;
@@ -30,6 +30,7 @@ export class UndeliveredWarnings {
     this.isQuiet = false;
     if (count === 0) return;
     this.logger.warn(
+      'GWYH_EVENT_NOT_CONFIRMED',
       `${count === 1 ? '1 event was' : `${count} events were`} not delivered to other instances: none confirmed receipt. ` +
         `If other instances are running, check "peers", "keys" and the network.${hint}`,
     );

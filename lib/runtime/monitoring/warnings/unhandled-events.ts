@@ -1,6 +1,6 @@
 import { describeValue } from '../../base/errors.js';
 import { LogThrottle } from '../../base/log-throttle.js';
-import type { GwyhLogger } from '../../base/logger.js';
+import type { Log } from '../../base/log.js';
 import type { Meters } from '../statistics/meters.js';
 
 const MAX_REMEMBERED_PATTERNS = 1_000;
@@ -23,7 +23,7 @@ export class UnhandledEvents {
 
   constructor(
     clock: { now(): number },
-    private readonly logger: GwyhLogger,
+    private readonly logger: Log,
     private readonly meters: Meters,
   ) {
     this.throttle = new LogThrottle(clock, INTERVAL_MS, MAX_LINES);
@@ -41,6 +41,7 @@ export class UnhandledEvents {
       );
     }
     this.logger.warn(
+      'GWYH_EVENT_HANDLER_MISMATCH',
       `The event ${quoted} reached nobody: its only handler is a @MessagePattern(), which emit() does not reach. ` +
         'Use send(), or declare the handler with @EventPattern(). Logged once per pattern.',
     );
@@ -59,6 +60,7 @@ export class UnhandledEvents {
   warnOfRequestHandler(service: string, pattern: string): void {
     if (!this.isFirst(`${shapeOf(pattern)}\0${service}`)) return;
     this.logger.warn(
+      'GWYH_EVENT_HANDLER_MISMATCH',
       `The event ${describeValue(pattern)} cannot reach service ${describeValue(service)}: its only handler there is a ` +
         '@MessagePattern(), which emit() does not reach. Use send(), or declare the handler with @EventPattern(). ' +
         'Until then, such events are lost after "timeoutMs". Logged once per pattern.',

@@ -1,7 +1,7 @@
 import { type Endpoint, formatEndpoint } from '../../../engine/index.js';
 import type { DatagramNetwork, DatagramSocket } from '../datagram-network.js';
 import { formatHostPort, type HostPort, isWildcardHost } from '../host-port.js';
-import type { GwyhLogger } from '../../base/logger.js';
+import type { Log } from '../../base/log.js';
 import { formatSeed, isProvider, type Seed, type SeedProvider } from './seed-provider.js';
 import { LogThrottle } from '../../base/log-throttle.js';
 
@@ -51,7 +51,7 @@ export class SeedResolver {
     private readonly network: DatagramNetwork,
     private readonly local: DatagramSocket['address'],
     seeds: readonly Seed[],
-    private readonly logger: GwyhLogger,
+    private readonly logger: Log,
     private readonly isJoined: () => boolean,
     private readonly onResolved: (endpoints: readonly Endpoint[]) => void,
     /** Gets all addresses of one seed after each lookup, unless that has failed or is empty. */
@@ -219,6 +219,7 @@ export class SeedResolver {
   private warnOfDelay(seed: Seed, name: string): void {
     if (this.resolved.has(name) || this.listed.has(seed) || this.failed.has(name)) return;
     this.logger.warn(
+      'GWYH_NETWORK_LOOKUP_SLOW',
       `The lookup of the peer "${name}" has had no answer for ${SLOW_MS} ms. ` +
         `Still waiting; check "peers" (GWYH_PEERS)${isProvider(seed) ? '' : ' and the DNS server'}.`,
     );
@@ -229,7 +230,10 @@ export class SeedResolver {
     if (this.isStopped || !this.throttle.admit(name)) return;
     const code = (error as { code?: unknown } | undefined)?.code;
     const cause = typeof code === 'string' ? code : String(error);
-    this.logger.warn(`Cannot resolve the peer "${name}" (${cause}). Retrying; check "peers" (GWYH_PEERS).`);
+    this.logger.warn(
+      'GWYH_NETWORK_LOOKUP_FAILED',
+      `Cannot resolve the peer "${name}" (${cause}). Retrying; check "peers" (GWYH_PEERS).`,
+    );
   }
 
   /** Only a socket bound to `::` reaches both families. An unreachable seed would always appear vacant. */
@@ -242,6 +246,7 @@ export class SeedResolver {
   private warnOfFamily(name: string): void {
     const { local } = this;
     this.logger.warn(
+      'GWYH_NETWORK_FAMILY_MISMATCH',
       `The peer "${name}" has no ${local.family} address, so it is unreachable from ${formatEndpoint(local)}. ` +
         'Change "peers", or set "bind" to "[::]" to use both IPv4 and IPv6.',
     );

@@ -33,6 +33,7 @@ export function warnOfOtherProjects(node: StatusHost, internals: StatusInternals
     if (other === ownProject().toString() || others.has(other) || others.size === MAX_WARNINGS) return;
     others.add(other);
     logger.warn(
+      'GWYH_CLUSTER_OTHER_PROJECT',
       `Another project on this machine is in the same cluster: ${JSON.stringify(other)}. The two receive each other's ` +
         'events and answer each other\'s requests. Set "cluster" (GWYH_CLUSTER) in both: to different names to separate ' +
         'them, or to one name if they belong together.',

@@ -82,6 +82,7 @@ export class StatusService {
   private status(): NodeStatus {
     const { node, settings, keyFingerprints, probes } = this;
     const { network, heartbeat, repairCache } = settings;
+    const { setupWarnings } = settings.logger;
     return {
       isReady: node.isReady,
       uptimeMs: network.now() - this.createdAt,
@@ -107,6 +108,7 @@ export class StatusService {
       receiveBufferBytes: this.socket?.receiveBufferBytes,
       offload: this.socket?.offload,
       caches: this.internals.readCacheStatus?.(),
+      setupWarnings: setupWarnings.length > 0 ? setupWarnings : undefined,
     };
   }
 

@@ -61,6 +61,8 @@ export interface NodeStatus {
   readonly offload?: OffloadState;
   /** One element for each type of cache that the node has. Absent if it never had a cache, and before 0.8.0. */
   readonly caches?: readonly CacheStatus[];
+  /** The warnings about the application's setup that the node has logged. Absent if there are none, and before 0.13.0. */
+  readonly setupWarnings?: readonly { readonly code: string; readonly message: string }[];
 }
 
 /**

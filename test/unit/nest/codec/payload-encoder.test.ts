@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Log } from '../../../../lib/runtime/base/log.js';
 import { PayloadEncoder } from '../../../../lib/nest/codec/payload-encoder.js';
 import { decodedBytes, decodeEvent, isRouted } from '../../../../lib/nest/codec/event-codec.js';
 import { decodeReply } from '../../../../lib/nest/codec/request-codec.js';
@@ -10,7 +11,7 @@ const MAX_BYTES = 100_000;
 
 function setUp(mode = 'lenient') {
   const logger = new MemoryLogger();
-  const encoder = new PayloadEncoder(mode, logger);
+  const encoder = new PayloadEncoder(mode, new Log(logger, []));
   const emit = (data, pattern = 'p') =>
     decodeEvent(encoder.encodeMessage(pattern, data, undefined, MAX_BYTES, 'emit')).data;
   return { encoder, emit, warnings: logger.lines };

@@ -124,7 +124,10 @@ describe("a handler's extra", () => {
       concurency: 'concurrency',
     });
     expect(await warningsOf({}, ...typos.map(([typo]) => on('a', { [typo]: 1 })))).toEqual(
-      typos.map(([typo, name]) => `warn Gwyh ignores "${typo}" in the extras of "a". Did you mean "${name}"?`),
+      typos.map(
+        ([typo, name]) =>
+          `warn Gwyh ignores "${typo}" in the extras of "a". Did you mean "${name}"? [GWYH_HANDLER_OPTION_MISSPELLED]`,
+      ),
     );
   });
 

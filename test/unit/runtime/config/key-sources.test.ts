@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { Log } from '../../../../lib/runtime/base/log.js';
 import { parseKeys, resolveKeys } from '../../../../lib/runtime/config/key-sources.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { MemoryLogger } from '../../nest/memory-logger.js';
@@ -17,7 +18,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 let logger: MemoryLogger;
 beforeEach(() => void (logger = new MemoryLogger()));
 
-const fromVariables = (environment = {}) => resolveKeys(undefined, environment, logger);
+const fromVariables = (environment = {}) => resolveKeys(undefined, environment, new Log(logger, []));
 
 function fromFile(content: string | Buffer) {
   writeFileSync(join(directory, 'keys'), content);
@@ -28,8 +29,8 @@ it.each([`${A},${B}\n`, `${A}, ${B},`, `${A}\r\n${B}\r\n`, `${A};${B}`, `hex: ${
   'every source reads raw key list %#',
   text => {
     const results = [
-      parseKeys(text, logger),
-      parseKeys([text], logger),
+      parseKeys(text, new Log(logger, [])),
+      parseKeys([text], new Log(logger, [])),
       fromVariables({ GWYH_KEYS: text }),
       fromFile(text),
     ];
@@ -51,14 +52,14 @@ describe('an odd passphrase keeps its meaning', () => {
     ['GWYH_KEYS_FILE', '/etc/shop/secret'],
     ['reference', 'op://shop/key'],
   ])('with a warning that mentions %s', (cause, text) => {
-    expect(parseKeys([text], logger)).toEqual([text]);
+    expect(parseKeys([text], new Log(logger, []))).toEqual([text]);
     expect(fromVariables({ GWYH_KEYS: text })).toEqual([text]);
     expect(logger.of('warn')).toEqual([expect.stringContaining(cause), expect.stringContaining(cause)]);
     expect(logger.lines.join()).not.toContain(text);
   });
 
   it.each(['a passphrase\n', ` ${A}`, `HEX:${DIGITS}\n`])('including whitespace in an array: %j', text => {
-    expect(parseKeys([text], logger)).toEqual([text]);
+    expect(parseKeys([text], new Log(logger, []))).toEqual([text]);
     expect(logger.of('warn')).toEqual([expect.stringContaining('whitespace')]);
   });
 });

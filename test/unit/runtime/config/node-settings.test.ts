@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Log } from '../../../../lib/runtime/base/log.js';
 import { GwyhOptionsError } from '../../../../lib/runtime/base/errors.js';
 import type { GwyhNodeOptions } from '../../../../lib/runtime/config/gwyh-node-options.js';
 import { consoleLogger } from '../../../../lib/runtime/base/logger.js';
@@ -48,7 +49,9 @@ describe('without options', () => {
       closeTimeoutMs: 4_000,
       deliverToSelf: false,
       ordered: true,
-      logger: consoleLogger,
+      logger: expect.any(Log),
+      givenLogger: consoleLogger,
+      mutedWarnings: [],
       network: udpNetwork,
     });
   });

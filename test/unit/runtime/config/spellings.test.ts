@@ -106,7 +106,9 @@ describe('unknown variables', () => {
     ['gwyh_zone', 'GWYH_ZONE'],
   ])('%s suggests %s', (name, nearest) => {
     resolve({}, { [name]: '7000' });
-    expect(logger.lines).toEqual([`warn Ignoring unknown environment variable "${name}". Did you mean ${nearest}?`]);
+    expect(logger.lines).toEqual([
+      `warn Ignoring unknown environment variable "${name}". Did you mean ${nearest}? [GWYH_CONFIG_UNKNOWN_VARIABLE]`,
+    ]);
   });
 
   it('do not include Kubernetes service links', () => {

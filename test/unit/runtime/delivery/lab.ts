@@ -1,4 +1,5 @@
 import { Counters } from '../../../../lib/engine/context/counters.js';
+import { Log } from '../../../../lib/runtime/base/log.js';
 import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
 import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
 import { Delivery } from '../../../../lib/runtime/lifecycle/delivery.js';
@@ -276,7 +277,7 @@ export class Lab extends Clock {
       requestTimeoutMs: 30_000,
       closeTimeoutMs: 4_000,
       repairCache: { maxBytes: cacheBytes, maxAgeMs: 30_000 },
-      logger: { log, warn: log },
+      logger: new Log({ log, warn: log }, []),
       network: { wallClock: () => this.time, endOfTurn: queueMicrotask, random: bytes => bytes.set([0, 0, 0, 128]) },
       ...options,
     };
@@ -306,7 +307,7 @@ export class Lab extends Clock {
         add: (event, channel) => this.missed.push({ ...event, channel }),
         raise: () => this.delivered.push('!'),
       },
-      labels: { nameOf: id => id, warn: log },
+      labels: { nameOf: id => id, warn: (_code, line) => log(line) },
       leftBehind: {
         listenerLeftBehind: (_, reason) => this.leftBehind.push(reason),
         leftBehind: () => this.leftBehind.push('self'),

@@ -31,11 +31,7 @@ let heard: string[];
 beforeEach(() => {
   errors = [];
   heard = [];
-  listeners = new NodeListeners({
-    log: () => undefined,
-    warn: () => undefined,
-    error: message => void errors.push(message),
-  });
+  listeners = new NodeListeners({ error: (_code, message) => void errors.push(message) });
 });
 
 const fail = () => {

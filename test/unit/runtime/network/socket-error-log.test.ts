@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { Log } from '../../../../lib/runtime/base/log.js';
 import { bindSocket } from '../../../../lib/runtime/network/bind-socket.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { logSocketErrors } from '../../../../lib/runtime/network/socket-error-log.js';
@@ -22,7 +23,7 @@ it('logs the code and destination of a send that the system refuses', async () =
 it('logs each code once a minute', () => {
   const warnings = [];
   let now = 0;
-  const log = logSocketErrors(loggerInto(warnings), { now: () => now });
+  const log = logSocketErrors(new Log(loggerInto(warnings), []), { now: () => now });
   for (now of [0, 59_999, 60_000]) for (const code of ['EPERM', 'EODD']) log(code);
   expect(warnings.map(line => /\((\w+)\)/.exec(line)[1])).toEqual(['EPERM', 'EODD', 'EPERM', 'EODD']);
 });

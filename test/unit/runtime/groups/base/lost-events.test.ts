@@ -7,7 +7,7 @@ let clock, lines, lost;
 beforeEach(() => {
   [clock, lines] = [new Clock(), []];
   lost = new LostEvents({
-    settings: { logger: { warn: line => lines.push(line) } },
+    settings: { logger: { warn: (_code, line) => lines.push(line) } },
     scheduler: clock.scheduler,
     meters: new Meters(clock.scheduler),
     onLoss() {},

@@ -114,7 +114,7 @@ describe('the operator is told', () => {
   it('nothing of the default port when another one was asked for', () => {
     start({ bind: '127.0.0.1:7000', peers: ['a:1'] });
     network.advance(15_000);
-    expect(warned[0]).toMatch(/Still trying\.$/);
+    expect(warned[0]).toMatch(/Still trying\. \[GWYH_CLUSTER_NO_RESPONSE\]$/);
   });
 
   it.each([

@@ -8,7 +8,7 @@ it('logs one summary per interval, which leads with a name', () => {
   const warnings = new LeftBehindWarnings(clock, {
     nameOf: id => `"service-${id}"`,
     fetchName() {},
-    warn: line => void lines.push(line),
+    warn: (_code, line) => void lines.push(line),
   });
   for (const id of 'abcdea') warnings.listenerLeftBehind(id, 'slow');
   clock.advance(1_000);

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { Log } from '../../../../../lib/runtime/base/log.js';
 import { parsePeers } from '../../../../../lib/runtime/config/addresses.js';
 import { SeedResolver } from '../../../../../lib/runtime/network/discovery/seed-resolver.js';
 import { GwyhNode } from '../../../../../lib/runtime/index.js';
@@ -13,7 +14,14 @@ async function start(peers, overrides = {}) {
   const lists = [];
   const record = endpoints => lists.push(endpoints.map(({ address, port }) => `${address}:${port}`));
   const local = { address: '10.0.0.9', port: 7, family: 'IPv4' };
-  const resolver = new SeedResolver(network, local, parsePeers(peers, 'peers'), logger, () => false, record);
+  const resolver = new SeedResolver(
+    network,
+    local,
+    parsePeers(peers, 'peers'),
+    new Log(logger, []),
+    () => false,
+    record,
+  );
   resolver.start();
   await network.run(300);
   return { network, warn: logger.warn, lists, resolver };

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { Log } from '../../../../../lib/runtime/base/log.js';
 import type { Endpoint } from '../../../../../lib/engine/base/endpoint.js';
 import type { DatagramSocket } from '../../../../../lib/runtime/network/datagram-network.js';
 import { SeedResolver } from '../../../../../lib/runtime/network/discovery/seed-resolver.js';
@@ -24,7 +25,7 @@ function startAt(local: DatagramSocket['address'], ...hosts: string[]): void {
     warn: (message: string) => void warnings.push(message),
   };
   const seeds = hosts.map(host => ({ host, port: 7 }));
-  resolver = new SeedResolver(network, local, seeds, logger, () => isJoined, record);
+  resolver = new SeedResolver(network, local, seeds, new Log(logger, []), () => isJoined, record);
   resolver.start();
 }
 
@@ -144,7 +145,7 @@ describe('seeds', () => {
     expect(resolved.at(-1)).toEqual(['10.0.0.1:7']);
     expect(warnings).toEqual([
       'The peer "six.test:7" has no IPv4 address, so it is unreachable from 10.0.0.9:7. ' +
-        'Change "peers", or set "bind" to "[::]" to use both IPv4 and IPv6.',
+        'Change "peers", or set "bind" to "[::]" to use both IPv4 and IPv6. [GWYH_NETWORK_FAMILY_MISMATCH]',
     ]);
   });
 

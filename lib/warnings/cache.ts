@@ -1,0 +1,207 @@
+import type { Entries } from './entry.js';
+
+export const CACHE_WARNINGS: Entries<'CACHE'> = {
+  GWYH_CACHE_NODE_NOT_STARTED: {
+    cause:
+      'The cache was used before its node had started. It stores nothing until then, because it could not receive ' +
+      'invalidations.',
+    remedy: "Await `node.start()` first. To warm the cache, wait for the node's `ready` event.",
+  },
+  GWYH_CACHE_KEY_OBJECT: {
+    cause: 'A key contains `[object Object]`, so calls with different objects share one entry.',
+    remedy: "Build the key from the object's properties, or with `JSON.stringify()`.",
+  },
+  GWYH_CACHE_KEY_PLACEHOLDER: {
+    cause:
+      'A decorator has a fixed key or tag that looks like a template. Placeholders are not replaced, so all calls ' +
+      'use the same text.',
+    remedy: 'Pass a function that builds the key or tag from the arguments.',
+  },
+  GWYH_CACHE_TAG_SUSPICIOUS: {
+    cause: 'A tag was built from an object or from `undefined`, so invalidations may miss its entries.',
+    remedy:
+      'Check the parameters of `tags`. In `@GwyhCached()`, it receives the result and then the arguments. In ' +
+      '`@GwyhInvalidates()`, it receives only the arguments.',
+  },
+  GWYH_CACHE_INVALIDATION_FAILED: {
+    cause: 'An invalidation could not be sent, so other instances may serve stale values until those expire.',
+    remedy:
+      'Fix the error in the message, and repeat the invalidation, for example with `nestjs-gwyh cache invalidate`.',
+  },
+  GWYH_CACHE_INVALIDATION_QUEUE_FULL: {
+    cause: 'The send queue had no room for an invalidation. The caches of the other instances are cleared instead.',
+    remedy: 'Await each invalidation, or raise `maxSendQueueBytes`.',
+  },
+  GWYH_CACHE_INVALIDATION_UNCONFIRMED: {
+    cause:
+      'An invalidation with `confirm` was repeated when its handler ended, and not all instances confirmed the ' +
+      'repetition.',
+    remedy: 'To receive this failure as an error, invalidate after the commit or inside `cache.transaction()`.',
+    see: 'cache-consistency.md#confirmation',
+  },
+  GWYH_CACHE_FLUSHED: {
+    cause: 'The instance emptied its cache, because it may have missed an invalidation. The message gives the reason.',
+    remedy:
+      'An occasional flush needs no action. If flushes repeat, look for a blocked event loop, crashing instances ' +
+      'or packet loss.',
+    see: 'cache-consistency.md#flushes',
+  },
+  GWYH_CACHE_PARTITIONED: {
+    cause:
+      'Other instances have crashed or are unreachable, so their invalidations may not arrive. Entries now expire ' +
+      'after `partitionTtlMs`.',
+    remedy: 'This is expected after a crash. If it lasts, check that all instances can reach each other over UDP.',
+    see: 'cache-consistency.md#partitions',
+  },
+  GWYH_CACHE_LOAD_SLOW: {
+    cause: 'A loader has run for longer than `maxLoadMs`, so another load of the same key was started.',
+    remedy: 'Make the loader faster, and set `loadTimeoutMs` to limit how long callers wait.',
+  },
+  GWYH_CACHE_LOAD_TIMEOUT: {
+    cause: 'A loader did not finish within `loadTimeoutMs`.',
+    remedy: 'Check the data source, or raise `loadTimeoutMs`.',
+  },
+  GWYH_CACHE_LOAD_STUCK: {
+    cause:
+      'A loader has run for 10 seconds. The data source is slow, or the callers that wait for it hold all ' +
+      'connections of the database pool.',
+    remedy: 'Set `loadTimeoutMs`. If the callers are in transactions, also set `transactions`.',
+    see: '../guides/cache.md#the-connection-pool',
+  },
+  GWYH_CACHE_LOAD_POOL_EXHAUSTED: {
+    cause:
+      'A loader is stuck inside a transaction or a write method. It probably waits for a second database ' +
+      'connection while transactions hold the whole pool.',
+    remedy: "Query through the transaction's connection, or read the value before the transaction begins.",
+    see: '../guides/cache.md#the-connection-pool',
+  },
+  GWYH_CACHE_REFRESH_FAILED: {
+    cause: 'A loader failed while refreshing an entry. The stale value is served until `staleMs` ends.',
+    remedy: 'Fix the error in the message.',
+  },
+  GWYH_CACHE_VALUE_TOO_LARGE: {
+    cause: 'A value is not cached, because it is too large for `maxBytes`.',
+    remedy: 'Raise `maxBytes`, or cache smaller values.',
+    see: 'cache.md#size',
+  },
+  GWYH_CACHE_VALUE_SINGLE_USE: {
+    cause: 'A value is not cached, because it contains a stream or an iterator, which can be read only once.',
+    remedy: 'Return a Buffer or an array from the loader.',
+  },
+  GWYH_CACHE_VALUE_UNDEFINED: {
+    cause: 'A loader keeps returning `undefined`, which is never cached.',
+    remedy: 'Return `null` to cache the fact that nothing was found.',
+  },
+  GWYH_CACHE_LOAD_INVALIDATED: {
+    cause: 'A value is not cached, because its key or one of its tags is invalidated during every load.',
+    remedy:
+      'Do not invalidate the key in its own loader. Use narrower tags, or do not cache data that changes this ' +
+      'often.',
+  },
+  GWYH_CACHE_DEPENDENCY_INVALIDATED: {
+    cause: 'A value is not cached, because another entry that its loader reads is invalidated during every load.',
+    remedy: 'If the value does not depend on that change, set `inherit: false` for its key.',
+  },
+  GWYH_CACHE_LOAD_EXPIRED: {
+    cause:
+      'A value is not cached, because it has already expired when its loader returns. `sourceLagMs` and ' +
+      "`partitionTtlMs` both shorten an entry's lifetime.",
+    remedy: 'Make the loader faster, or do not cache data that changes this often.',
+  },
+  GWYH_CACHE_TAGS_UNKNOWN: {
+    cause:
+      'Any tag invalidation drops this entry. Its loader reads another key with computed tags, and those tags are ' +
+      'unknown because that load threw or returned `undefined`.',
+    remedy: 'Return `null` from the inner loader, or set `inherit: false` for the outer key.',
+  },
+  GWYH_CACHE_TAGS_TOO_MANY: {
+    cause:
+      'Unrelated invalidations drop this entry, because it depends on more keys and tags than the cache can track.',
+    remedy: 'Set `inherit: false` and give the entry its own tags, or raise `maxEntries`.',
+  },
+  GWYH_CACHE_TRANSACTION_ENDED: {
+    cause:
+      'A value is not cached, because it was read by a timer or worker that was started inside a transaction that ' +
+      'has since ended.',
+    remedy: 'Start timers and workers outside transactions.',
+  },
+  GWYH_CACHE_TRANSACTION_ONLY: {
+    cause:
+      'A value is not cached, because it is loaded only inside transactions whose reads cannot be shared, such as ' +
+      'those that write or roll back.',
+    remedy: 'Read the value before the transaction begins.',
+    see: 'cache-transactions.md',
+  },
+  GWYH_CACHE_TRANSACTION_TOO_LARGE: {
+    cause:
+      'A transaction invalidated more keys and tags than the cache can track, so the caches of all instances are ' +
+      'cleared instead.',
+    remedy: 'Give those entries a common tag, and invalidate the tag.',
+  },
+  GWYH_CACHE_TRANSACTION_OBSERVABLE: {
+    cause: 'The callback of a transaction returned an Observable, so the transaction ended before the work began.',
+    remedy: 'Return `lastValueFrom()` of the Observable. In an interceptor, you can set `commitLagMs` instead.',
+  },
+  GWYH_CACHE_TRANSACTION_UNTRACKED: {
+    cause:
+      'A transaction was started without a callback, so the cache cannot detect its commit. A read before the ' +
+      'commit can cache a stale value.',
+    remedy: 'Use the callback form, or set `commitLagMs` to the duration of your longest transaction.',
+    see: 'cache-transactions.md',
+  },
+  GWYH_CACHE_LOST_UPDATE: {
+    cause:
+      'A transaction read a key from the cache and then invalidated it. The database did not see the read, so its ' +
+      'locks and isolation level cannot prevent a lost update.',
+    remedy:
+      'Put `@GwyhInvalidates()` on the method that both reads and writes. If the write does not depend on the ' +
+      'cached value, mute this warning.',
+  },
+  GWYH_CACHE_COPY_LOSES_CLASS: {
+    cause:
+      'The `copy` option turned a class instance into a plain object. Its methods are gone, and `@Exclude()` no ' +
+      'longer hides its fields.',
+    remedy:
+      "Return plain data from the loader, or use a copy function that preserves classes, such as lodash's " +
+      '`cloneDeep`.',
+  },
+  GWYH_CACHE_COPY_CHANGES_VALUE: {
+    cause: 'The `copy` option returned a value that differs from the original.',
+    remedy: 'Return plain data from the loader, or use a copy function that suits your ORM.',
+  },
+  GWYH_CACHE_VERIFY_MISMATCH: {
+    cause:
+      '`verify` found a cached value that differs from what its loader returns, and dropped the entry. Usually a ' +
+      'write does not invalidate the key.',
+    remedy: 'Invalidate the key or one of its tags wherever the data changes. The message lists other possible causes.',
+    see: '../guides/cache-verify.md',
+  },
+  GWYH_CACHE_VERIFY_UNSTABLE: {
+    cause:
+      'A loader returns a different value on every call, for example because of a timestamp, so `verify` cannot ' +
+      'check its entries.',
+    remedy: 'Remove the changing field from the value, or turn off `verify` for this key.',
+    see: '../guides/cache-verify.md',
+  },
+  GWYH_CACHE_DISTRIBUTE_CLASS: {
+    cause: 'Each replica loads this value itself, because the value would not survive serialization.',
+    remedy: 'Return plain data, or describe its classes with `classes` or `revive`.',
+    see: '../guides/cache-distribute.md#limits',
+  },
+  GWYH_CACHE_DISTRIBUTE_TOO_LARGE: {
+    cause: 'Each replica loads this value itself, because the value exceeds 256 KiB or `maxMessageBytes`.',
+    remedy: 'Cache smaller parts, or set `distribute: false` for this key.',
+  },
+  GWYH_CACHE_DISTRIBUTE_SECOND_CACHE: {
+    cause: 'Two caches of one node use the same keys. Only the first one shares its values with other replicas.',
+    remedy: 'Give each cache its own `namespace`.',
+  },
+  GWYH_CACHE_DISTRIBUTE_NO_SERVICE: {
+    cause: 'The instance shares no values, because it cannot tell which members are its replicas.',
+    remedy: 'Set `service`.',
+  },
+  GWYH_CACHE_DISTRIBUTE_ALONE_IN_ZONE: {
+    cause: '`distribute` saves no loads, because no other replica is in the zone of this instance.',
+    remedy: 'If the latency between zones is low, set `distributeAcrossZones: true` on all replicas.',
+  },
+};

@@ -1,0 +1,53 @@
+import type { Entries } from './entry.js';
+
+export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
+  GWYH_CONFIG_UNKNOWN_VARIABLE: {
+    cause: 'An environment variable starts with `GWYH_`, but is not one that the package reads. It has no effect.',
+    remedy: 'Correct the name of the variable, or remove it.',
+    see: 'options.md',
+  },
+  GWYH_CONFIG_UNKNOWN_CODE: {
+    cause:
+      '`mutedWarnings` contains a code that this release does not have. The other codes in the list are still ' +
+      'muted.',
+    remedy: 'Copy the code from the end of the log line, without the brackets.',
+  },
+  GWYH_CONFIG_NAME_SUSPICIOUS: {
+    cause:
+      'The name of the cluster or zone contains quotes, whitespace, an invisible character or a placeholder that ' +
+      'was not replaced. Names are compared exactly as written.',
+    remedy: 'Correct the name on all instances at the same time.',
+  },
+  GWYH_CONFIG_ZONE_SPELLING: {
+    cause: 'Two zone names differ only in case, quotes, whitespace or Unicode form. They are separate zones.',
+    remedy: 'Use the same spelling on all instances.',
+    see: '../operations/zones.md',
+  },
+  GWYH_CONFIG_KEY_SUSPICIOUS: {
+    cause:
+      'A cluster key is used as a passphrase, but looks like a mistake. It contains quotes, whitespace, invisible ' +
+      'characters or JSON syntax, or it looks like a raw key without a correct prefix, a placeholder, a file path ' +
+      'or a secret reference.',
+    remedy:
+      'Replace the key by key rotation, because editing it would split a running cluster. Placeholders, paths and ' +
+      'references can be guessed, so replace those promptly.',
+    see: '../operations/keys.md#key-rotation',
+  },
+  GWYH_CONFIG_KEY_FILE_IGNORED: {
+    cause: 'Both `GWYH_KEYS` and `GWYH_KEYS_FILE` are set. The file is not read.',
+    remedy: 'Set only one of the two variables.',
+  },
+  GWYH_CONFIG_KEY_FILE_UNREADABLE: {
+    cause:
+      'The key file could not be reloaded, because it is missing, unreadable or invalid. The instance keeps its ' +
+      'current keys.',
+    remedy: 'Repair the file before the instance restarts.',
+  },
+  GWYH_CONFIG_KEYS_REPLACED: {
+    cause:
+      'The key file was reloaded and contains none of the previous keys. This instance cannot connect to instances ' +
+      'that have only those keys.',
+    remedy: 'Add the new key on all instances before you remove the old one.',
+    see: '../operations/keys.md#key-rotation',
+  },
+};

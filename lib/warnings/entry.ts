@@ -1,0 +1,14 @@
+import type { WarningCode } from '../runtime/base/warning-codes.js';
+
+/** The texts are Markdown without links, because `doctor` prints them too. */
+export interface WarningEntry {
+  readonly cause: string;
+  readonly remedy: string;
+  /** A page with more detail, relative to docs/reference. */
+  readonly see?: string;
+}
+
+/** One entry for each code of an area. */
+export type Entries<Area extends string> = Readonly<
+  Record<Extract<WarningCode, `GWYH_${Area}_${string}`>, WarningEntry>
+>;

@@ -1,0 +1,68 @@
+import type { Entries } from './entry.js';
+
+export const EVENT_WARNINGS: Entries<'EVENT'> = {
+  GWYH_EVENT_NOT_SENT: {
+    cause: 'An `emit()` failed, and nothing had subscribed to its result. The message contains the reason.',
+    remedy: 'Await `lastValueFrom(client.emit(...))`, and handle the error.',
+    see: 'errors.md',
+  },
+  GWYH_EVENT_NOT_CONFIRMED: {
+    cause: 'No other instance confirmed that it received these events.',
+    remedy: 'If other instances are running, check `peers`, `keys` and the firewall.',
+  },
+  GWYH_EVENT_PAYLOAD_LOSSY: {
+    cause:
+      'A payload contains a value that cannot be serialized, such as a function. It was sent as `JSON.stringify()` ' +
+      'would send it.',
+    remedy: 'Send plain data. Set `payloads` to `strict` to reject such values, or to `json` to accept the conversion.',
+    see: 'payloads.md',
+  },
+  GWYH_EVENT_UNDECODABLE: {
+    cause:
+      'An event could not be decoded and was dropped. The sender uses another serializer, or called `broadcast()` ' +
+      'with raw bytes.',
+    remedy: 'Send events with `emit()`, and use matching serializers on all instances.',
+  },
+  GWYH_EVENT_HANDLER_MISMATCH: {
+    cause:
+      'An event was emitted for a pattern that has only a `@MessagePattern()` handler. Events do not reach such ' +
+      'handlers.',
+    remedy: 'Call `send()` instead of `emit()`, or declare the handler with `@EventPattern()`.',
+  },
+  GWYH_EVENT_MISSED: {
+    cause:
+      'This instance has missed events. The message gives the reason: an outage outlasted the repair cache, the ' +
+      'instance or network was too slow, or an event was too large or could not be decoded.',
+    remedy: 'Follow the advice for that reason. Use `@OnGwyhMissed()` to reload any state that depends on events.',
+    see: 'delivery.md#missed-events',
+  },
+  GWYH_EVENT_BACKPRESSURE: {
+    cause: 'A listener handles events more slowly than they are emitted, so `emit()` takes longer to complete.',
+    remedy: "Raise the listener's `concurrency`, make its handlers faster, or emit more slowly.",
+    see: 'delivery.md#backpressure',
+  },
+  GWYH_EVENT_LISTENER_LEFT_BEHIND: {
+    cause:
+      'This instance has stopped waiting for a listener that is too slow or does not answer. That listener may ' +
+      'miss events.',
+    remedy: "Check the listener's network, CPU and handlers, or emit more slowly.",
+    see: 'delivery.md#backpressure',
+  },
+  GWYH_EVENT_LEFT_BEHIND: {
+    cause: 'An emitter has stopped waiting for this instance, which did not keep up and may miss events.',
+    remedy:
+      'Check the network, CPU and handlers of this instance, and raise `concurrency` if the handlers wait for I/O.',
+    see: 'delivery.md#backpressure',
+  },
+  GWYH_EVENT_LISTENER_FAILED: {
+    cause: 'A callback that was registered on the node, for example with `node.on()`, threw an error.',
+    remedy: 'Fix the error in the stack trace, or catch it in the callback.',
+  },
+  GWYH_EVENT_SERVICE_OUTDATED: {
+    cause:
+      'A service has instances of an old release that do not announce their handlers. Events for that service ' +
+      'reach only their queue groups.',
+    remedy: 'Upgrade those instances.',
+    see: 'older-releases.md',
+  },
+};

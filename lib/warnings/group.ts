@@ -1,0 +1,37 @@
+import type { Entries } from './entry.js';
+
+export const GROUP_WARNINGS: Entries<'GROUP'> = {
+  GWYH_GROUP_EVENTS_DROPPED: {
+    cause:
+      'Events for a queue group or service were dropped before a handler confirmed them. The message gives the ' +
+      'reason, and says whether they may have run.',
+    remedy: 'Follow the advice for that reason. Store such events with `@OnGwyhUndelivered()`, or use an outbox.',
+    see: 'errors.md#undelivered-events',
+  },
+  GWYH_GROUP_EVENTS_LOST: {
+    cause:
+      'A member took over unfinished events from an emitter that shut down, and then crashed or became ' +
+      'unreachable. No other instance has a copy.',
+    remedy: 'If the member has crashed, emit the work again from your database. An outbox does that automatically.',
+    see: '../guides/outbox.md',
+  },
+  GWYH_GROUP_STARTED_LATE: {
+    cause:
+      'All instances have restarted, and this one emitted events before the first member of a queue group had ' +
+      'started. The group did not get those events.',
+    remedy: 'List the group in `expectedGroups`, so that events wait for it.',
+    see: '../guides/queue-groups.md#groups-that-have-no-member',
+  },
+  GWYH_GROUP_DEAD_LETTERS_LOST: {
+    cause:
+      'Events of an emitter that has shut down have failed, and no replica of that emitter accepted them as dead ' +
+      'letters.',
+    remedy: 'Add an `@OnGwyhUndelivered()` method to the application that handles the events.',
+  },
+  GWYH_GROUP_MEMBER_OUTDATED: {
+    cause:
+      'Unfinished events were handed over to a member that runs release 0.7.0 or earlier. If one fails there, the ' +
+      "emitter's service gets no dead letter.",
+    remedy: 'Upgrade the members of the queue group, or give them an `@OnGwyhUndelivered()` method.',
+  },
+};

@@ -1,0 +1,104 @@
+import type { Entries } from './entry.js';
+
+export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
+  GWYH_HANDLER_FAILED: {
+    cause: 'A handler threw an error, or its Promise or Observable failed.',
+    remedy:
+      'Fix the error in the message. In a queue group, retry transient errors with `attempts`, and skip permanent ' +
+      'ones with `retryIf`.',
+    see: '../guides/queue-groups.md#retries',
+  },
+  GWYH_HANDLER_DISPATCH_FAILED: {
+    cause: 'An error occurred while an event was being passed to its handlers, for example in a processing hook.',
+    remedy: 'Fix the error in the stack trace.',
+  },
+  GWYH_HANDLER_RETRY_IF_FAILED: {
+    cause: 'The `retryIf` function of a handler threw an error. The event is treated as retryable.',
+    remedy: 'Make `retryIf` return a boolean for any thrown value.',
+  },
+  GWYH_HANDLER_ON_PROVIDER: {
+    cause:
+      'A provider has `@EventPattern()` or `@MessagePattern()` methods. Nest registers handlers only on ' +
+      'controllers.',
+    remedy: 'Move the methods to a `@Controller()` class that is listed in `controllers`.',
+  },
+  GWYH_HANDLER_IN_TWO_APPLICATIONS: {
+    cause:
+      'One process has created two applications with the same handlers. Both join the cluster, so events run ' +
+      'twice, and requests can bypass the global guards of `main.ts`.',
+    remedy:
+      'Close the first application, or create it from a module without `GwyhModule`. In tests, use ' +
+      '`createTestCluster()`.',
+  },
+  GWYH_HANDLER_WILDCARDS_OFF: {
+    cause: 'A pattern contains `*` or `>`, but `wildcards` is off, so the pattern is matched literally.',
+    remedy: 'Set `wildcards: true`.',
+    see: '../guides/events.md#wildcards',
+  },
+  GWYH_HANDLER_PATTERN_GLOB: {
+    cause: 'A pattern looks like a Redis glob, such as `user:*`. A wildcard must be a whole token between dots.',
+    remedy: 'Set `wildcards: true`, and use names such as `user.created` with patterns such as `user.*`.',
+    see: '../guides/events.md#wildcards',
+  },
+  GWYH_HANDLER_PATTERN_REGEXP: {
+    cause: 'A pattern is a regular expression, which this transport does not match.',
+    remedy:
+      'List the patterns in an array, or use wildcards. If the handler belongs to Kafka, pass `Transport.KAFKA` to ' +
+      'its decorator.',
+  },
+  GWYH_HANDLER_PATTERN_UNDEFINED: {
+    cause: "A pattern contains `undefined`. A value was not yet set when the controller's file was imported.",
+    remedy: 'Remove the circular import, or load the environment first, for example with `node --env-file`.',
+  },
+  GWYH_HANDLER_OPTION_MISSPELLED: {
+    cause:
+      "A handler has an option whose name resembles one of this transport's, such as `queue`. The option is " +
+      'ignored.',
+    remedy: 'Correct the name.',
+  },
+  GWYH_HANDLER_OPTION_INVALID: {
+    cause: 'A handler has an invalid value for `concurrency` or a retry option. The option is ignored.',
+    remedy: 'Use a value that the message allows.',
+  },
+  GWYH_HANDLER_CONCURRENCY_IGNORED: {
+    cause: 'A request handler has the `concurrency` option, which applies only to event handlers.',
+    remedy: 'Remove the option.',
+  },
+  GWYH_HANDLER_RETRIES_IGNORED: {
+    cause:
+      'Retry options are set, but have no effect. Only handlers in a queue group with more than one attempt are ' +
+      'retried.',
+    remedy:
+      "Give the handler both `queue` and `attempts`. To confirm that the module's retry options should not apply " +
+      'to a handler, give it `queue: false`.',
+    see: '../guides/queue-groups.md#retries',
+  },
+  GWYH_HANDLER_ATTEMPTS_DIFFER: {
+    cause:
+      'Handlers for the same pattern and queue group have different `attempts`. The lowest value applies to all of ' +
+      'them.',
+    remedy: 'Give each handler its own queue group, or use the same value.',
+  },
+  GWYH_HANDLER_STUCK: {
+    cause:
+      'Handlers of a queue group have run much longer than usual, and other events are waiting for their ' +
+      '`concurrency` slots.',
+    remedy: 'Add a timeout, such as `AbortSignal.timeout()`, to the calls that the handlers await.',
+  },
+  GWYH_HANDLER_BACKLOG_OVERDUE: {
+    cause:
+      'Events have waited too long for a handler or an ordering key, because they arrive faster than they are ' +
+      'handled.',
+    remedy: 'Raise `concurrency`, make the handler faster, or choose a finer ordering key.',
+  },
+  GWYH_HANDLER_BACKLOG_FULL: {
+    cause: 'The events that wait for handlers have reached `maxHandlerBacklogBytes`, so an event was dropped.',
+    remedy: 'Look for stuck handlers. Otherwise, raise `concurrency` or `maxHandlerBacklogBytes`.',
+  },
+  GWYH_HANDLER_SERVER_CLOSED: {
+    cause:
+      'A `GwyhServer` was started again after it had been closed. Its node no longer takes requests or events of ' +
+      'queue groups.',
+    remedy: 'Create a new node and a new server.',
+  },
+};

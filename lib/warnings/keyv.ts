@@ -1,0 +1,33 @@
+import type { Entries } from './entry.js';
+
+export const KEYV_WARNINGS: Entries<'KEYV'> = {
+  GWYH_KEYV_NOT_INVALIDATED: {
+    cause:
+      '`@GwyhInvalidates()` drops entries of `GwyhCache`, but the application has so far cached only in a ' +
+      '`GwyhKeyvStore`.',
+    remedy: 'Call `del()` on `CACHE_MANAGER`, or cache with `@GwyhCached()`.',
+  },
+  GWYH_KEYV_VERSION_UNSUPPORTED: {
+    cause:
+      'The store was wrapped in Keyv 6. If cache-manager 7 uses that Keyv, `wrap()` never hits and can return part ' +
+      'of a value.',
+    remedy: 'Install `keyv@5`, or pass the store itself to the `CacheModule` of `@nestjs/cache-manager` 12.',
+  },
+  GWYH_KEYV_TTL_MISSING: {
+    cause:
+      'An entry was written directly to the store without a TTL, and never expires. The store knows the `ttl` of ' +
+      '`CacheModule` only if its node comes from `GwyhModule`.',
+    remedy: 'Write with `cache.set()`, or pass a TTL. A TTL of 0 confirms that the entry should not expire.',
+  },
+  GWYH_KEYV_TTL_INVALID: {
+    cause: 'A value was not cached, because its TTL is invalid.',
+    remedy: 'Pass the TTL as a number of milliseconds.',
+  },
+  GWYH_KEYV_REPEATED_EVICTIONS: {
+    cause: "Stores keep evicting each other's entries, because they set different values for the same key.",
+    remedy:
+      'Give unrelated caches their own `namespace`. If each load returns a different value, set `invalidateOnSet: ' +
+      'false` and invalidate with `del()`.',
+    see: 'keyv-store.md',
+  },
+};

@@ -1,0 +1,46 @@
+import type { Entries } from './entry.js';
+
+export const NETWORK_WARNINGS: Entries<'NETWORK'> = {
+  GWYH_NETWORK_LOOKUP_SLOW: {
+    cause: 'A DNS lookup or a discovery function in `peers` has not answered yet.',
+    remedy: 'Allow DNS in the firewall or egress policy. If `peers` is a function, check what it waits for.',
+  },
+  GWYH_NETWORK_LOOKUP_FAILED: {
+    cause:
+      'An entry of `peers` could not be resolved. The name is wrong, no pod is published yet, or a discovery ' +
+      'function failed. The lookup is retried.',
+    remedy: 'Check `peers`. On Kubernetes, set `publishNotReadyAddresses` on the headless Service.',
+  },
+  GWYH_NETWORK_FAMILY_MISMATCH: {
+    cause: 'A peer has only IPv6 addresses while this instance is bound to IPv4, or the reverse.',
+    remedy: 'Change `peers`, or set `bind` to `[::]` to use both address families.',
+  },
+  GWYH_NETWORK_ADDRESS_UNUSABLE: {
+    cause: 'This instance has an address that members do not pass on to each other, so some of them may never find it.',
+    remedy: 'Set `bind` or `advertise` to an ordinary unicast address.',
+  },
+  GWYH_NETWORK_SOCKET_ERROR: {
+    cause:
+      'The operating system reported an error on the UDP socket. The message contains the error code, such as ' +
+      '`EPERM`.',
+    remedy: 'Check the firewall rules, the routes of the host and the `bind` address.',
+  },
+  GWYH_NETWORK_MTU_TOO_SMALL: {
+    cause: 'The network path to a member drops large UDP datagrams. Only small events can use that path.',
+    remedy: 'Raise the MTU of the network or tunnel to at least 1,280 bytes.',
+    see: 'delivery.md#narrow-and-slow-paths',
+  },
+  GWYH_NETWORK_OFFLOAD_DROPPED: {
+    cause:
+      'The network path to a member drops datagrams that are sent with segmentation offload. They are now sent one ' +
+      'at a time, which uses more CPU.',
+    remedy: 'Update the network driver or plugin, or set `offload: false`.',
+    see: '../operations/offload.md',
+  },
+  GWYH_NETWORK_OFFLOAD_DISABLED: {
+    cause:
+      'Segmentation offload failed on this socket and was turned off. No data was lost, but sending uses more CPU.',
+    remedy: 'No action is required. To avoid the attempt, set `offload: false`.',
+    see: '../operations/offload.md',
+  },
+};

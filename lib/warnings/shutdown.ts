@@ -1,0 +1,33 @@
+import type { Entries } from './entry.js';
+
+export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
+  GWYH_SHUTDOWN_HANDLERS_RUNNING: {
+    cause:
+      'Handlers or `@OnGwyhUndelivered()` methods were still running when the grace period ended. The shutdown ' +
+      'continues without them.',
+    remedy: 'Raise `gracePeriodMs`, or make them finish sooner.',
+  },
+  GWYH_SHUTDOWN_HANDOVER_PENDING: {
+    cause:
+      'The instance is shutting down with unfinished events of queue groups, and no member has taken them over yet.',
+    remedy: 'Give the process more time to stop, for example with `terminationGracePeriodSeconds`.',
+    see: 'groups.md#shutdown',
+  },
+  GWYH_SHUTDOWN_SERVICE_ABSENT: {
+    cause: 'The instance is shutting down with events for a service that has no running replica.',
+    remedy: 'Start that service, and check the spelling of its name.',
+  },
+  GWYH_SHUTDOWN_HANDLERS_UNKNOWN: {
+    cause:
+      'The instance shut down before some members had reported their current handlers. A queue group that has just ' +
+      'started may have missed its last events.',
+    remedy: 'Check the network and the CPU load, or raise `closeTimeoutMs`.',
+  },
+  GWYH_SHUTDOWN_UNSENT_MESSAGES: {
+    cause:
+      'The process exited before its events or cache invalidations were sent, typically through `process.exit()` ' +
+      'or an uncaught error. This warning goes to stderr instead of the logger.',
+    remedy: 'Await `app.close()` or `node.close()` before the process exits.',
+    see: 'delivery.md#start-and-stop',
+  },
+};
