@@ -1,4 +1,5 @@
 import { identityOf } from './base/identity.js';
+import { HandlerScheduler } from './handlers/scheduling/handler-scheduler.js';
 import { ListenerList } from './listeners/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
 import { INTERNALS, type NodeInternals } from './lifecycle/internals.js';
@@ -49,6 +50,8 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     kind: 'stand-in',
     logger,
     meters: new Meters(performance),
+    // On a clock that stands still, no handler ever waits.
+    handlerScheduler: new HandlerScheduler({ now: () => 0, endOfTurn: doNothing }),
     labels: { labelOf: id => id },
     // Only a mock under a cache needs to have members and events.
     get joinState() {
@@ -74,6 +77,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     serveReserved: (name, handler, options) => mock.serve?.(name, handler, options) ?? doNothing,
     setHandlerLoad: doNothing,
     handlersBehind: origin => mock.handlersBehind?.(origin),
+    refuseWaitingRequests: doNothing,
     reportMissed: info => mock.reportMissed?.(info),
     onPartition: () => doNothing,
     trackGaps: doNothing,

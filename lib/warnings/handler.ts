@@ -60,10 +60,6 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
     cause: 'A handler has an invalid value for `concurrency` or a retry option. The option is ignored.',
     remedy: 'Use a value that the message allows.',
   },
-  GWYH_HANDLER_CONCURRENCY_IGNORED: {
-    cause: 'A request handler has the `concurrency` option, which applies only to event handlers.',
-    remedy: 'Remove the option.',
-  },
   GWYH_HANDLER_RETRIES_IGNORED: {
     cause:
       'Retry options are set, but have no effect. Only handlers in a queue group with more than one attempt are ' +
@@ -87,7 +83,7 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_BACKLOG_OVERDUE: {
     cause:
-      'Events have waited too long for a handler or an ordering key, because they arrive faster than they are ' +
+      'Events have waited too long for a handler, an ordering key or the event loop, because they arrive faster than they are ' +
       'handled.',
     remedy: 'Raise `concurrency`, make the handler faster, or choose a finer ordering key.',
   },

@@ -105,6 +105,12 @@ export class BroadcastEvent implements BroadcastMeta {
     return this.#end;
   }
 
+  /** For an event that has to wait. The copy keeps no larger buffer in memory. */
+  copy(): BroadcastEvent {
+    const bytes = this.payload.slice();
+    return new BroadcastEvent(this.origin, this.sequence, this.hops, this.receivedFrom, bytes, 0, bytes.length);
+  }
+
   /** Releases the bytes after dispatch, so that keeping this object does not retain a whole datagram. */
   release(): void {
     this.#bytes = NO_BYTES;

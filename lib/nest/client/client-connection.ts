@@ -1,7 +1,7 @@
 import type { ReplaySubject } from 'rxjs';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { followStatus, type GwyhStatus } from '../monitoring/gwyh.events.js';
-import { InFlight } from '../../runtime/lifecycle/in-flight.js';
+import { InFlight } from '../../runtime/handlers/backlog/in-flight.js';
 import type { Expectation } from '../../runtime/config/expected-groups.js';
 import { internalsOf, type NodeInternals } from '../../runtime/node-internals.js';
 

@@ -11,7 +11,7 @@ import type { Log } from '../../runtime/base/log.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { GwyhRecord } from './gwyh.record.js';
-import { ThrottledWarning } from '../monitoring/throttled-warning.js';
+import { ThrottledWarning } from '../../runtime/base/throttled-warning.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
 import { withOrderingKey } from '../codec/ordering-key-header.js';

@@ -1,7 +1,7 @@
 import type { ModulesContainer } from '@nestjs/core';
 import type { Loss } from '../../runtime/groups/base/lost-events.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import { InFlight } from '../../runtime/lifecycle/in-flight.js';
+import { InFlight } from '../../runtime/handlers/backlog/in-flight.js';
 import { groupEventId } from '../../runtime/messaging/group-messages.js';
 import { internalsOf, logOf } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';

@@ -162,13 +162,9 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       wildcards: this.wildcards,
     });
     if (!isEventHandler) {
-      if (extras.concurrency !== undefined)
-        this[LOG].warn(
-          'GWYH_HANDLER_CONCURRENCY_IGNORED',
-          `The handler of ${JSON.stringify(wanted)} has no limit: "concurrency" applies only to events.`,
-        );
+      const concurrency = this.servesRequests ? this.parseConcurrency(extras.concurrency, wanted) : undefined;
       if (this.servesRequests) super.addHandler(pattern, handler, false, extras);
-      return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler);
+      return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler, concurrency);
     }
     const group = parseQueue(extras.queue ?? this.defaultQueue, 'queue', wanted);
     this[WARNINGS].checkEventHandler(wanted, extras, group !== false);

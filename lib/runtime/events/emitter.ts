@@ -28,6 +28,7 @@ type EmitterParts = Pick<
   | 'deliver'
   | 'directory'
   | 'engine'
+  | 'handlerScheduler'
   | 'interest'
   | 'join'
   | 'joinState'
@@ -96,6 +97,8 @@ export class Emitter {
     if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
       this.countUnwanted(groupPattern, routedAs, zones);
     wait = afterBoth(wait, this.checkListeners(addressing, isGossiped, payload.length, now));
+    if (parts.settings.deliverToSelf)
+      wait = afterBoth(wait, parts.handlerScheduler.whenCaughtUp(parts.messenger.self.id));
     if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
     const kind = audience.lane.name === APPLICATION_LANE ? 'event' : 'channel';
     return parts.pump.whenSent(kind, parts.queue.accepted(payload.length), wait);

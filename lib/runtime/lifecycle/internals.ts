@@ -1,5 +1,6 @@
 import type { BroadcastEvent, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
 import type { Expectation } from '../config/expected-groups.js';
+import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
 import type { Loss } from '../groups/base/lost-events.js';
 import type { ServiceTarget } from '../groups/services/service-emitter.js';
 import type { Patterns } from '../routing/directory/interest.js';
@@ -28,6 +29,7 @@ export interface NodeInternals {
   readonly kind: 'node' | 'stand-in';
   readonly logger: Log;
   readonly meters: Meters;
+  readonly handlerScheduler: HandlerScheduler;
   readonly labels: Pick<MemberLabels, 'labelOf'>;
   readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
   /** Undefined until the node has started. */
@@ -99,9 +101,11 @@ export interface NodeInternals {
   /** Lets the node follow the backlog of a layer above it. */
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
   /** Tells an origin to slow down, because its events wait in that backlog. */
-  handlersBehind(origin: NodeId): void;
+  handlersBehind(origin: NodeId, lane?: string): void;
+  /** Returns the requests whose handlers have not started to their callers. */
+  refuseWaitingRequests(): void;
   /** Raises `missed` for events that the node received, but that a layer above it dropped. */
-  reportMissed(info: MissedInfo): void;
+  reportMissed(info: MissedInfo, lane?: string): void;
   /**
    * Calls the listener with the cause when the node becomes partitioned or already is, and with undefined when that
    * ends. Returns a function that removes it.

@@ -1,6 +1,9 @@
-import { type HandlerLoad, markInterest, type NodeId, randomNodeId } from '../../engine/index.js';
+import { type HandlerLoad, markInterest, type MissedInfo, type NodeId, randomNodeId } from '../../engine/index.js';
 import { BroadcastQueue, type Send } from '../messaging/pump/broadcast-queue.js';
 import { BackpressureWarnings } from '../monitoring/warnings/backpressure-warnings.js';
+import { combineLoads, ListenerBacklogs } from '../handlers/backlog/listener-backlogs.js';
+import { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { Loss } from '../groups/base/lost-events.js';
 import { Preambles } from '../preambles/preambles.js';
 import type { Repeat } from '../preambles/sent-messages.js';
@@ -26,6 +29,8 @@ interface PartsHost extends LabelSource, JoinHost {
   readonly send: Send;
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   handlersChanged(): void;
+  handlersBehind(origin: NodeId, lane: string): void;
+  reportMissed(info: MissedInfo, lane: string): void;
   neededRepeat(channelId: string, member: NodeId | undefined): Repeat;
 }
 
@@ -45,12 +50,14 @@ export class NodeParts {
   readonly preambles: Preambles;
   readonly channels: Channels;
   readonly handlers: OwnHandlers;
+  readonly handlerScheduler: HandlerScheduler;
+  readonly listenerBacklogs: ListenerBacklogs;
   readonly queries: QueryParser;
   readonly zoneSpellings: ZoneSpellings;
   /** The groups that clients have expected before the node started. */
   readonly expectations: Expectation[] = [];
   /** Reads the backlog of a layer above the node. */
-  handlerLoad: ((origin: NodeId) => HandlerLoad) | undefined;
+  serverLoad: ((origin: NodeId) => HandlerLoad) | undefined;
   /** Gets the events that were given up for a group or service. Must neither throw nor emit. */
   onLoss: ((loss: Loss) => void) | undefined;
   /** The event that is passing through an overridden `broadcast()`, which may not hand further arguments on. */
@@ -87,11 +94,27 @@ export class NodeParts {
       host.broadcastOnChannel,
       (channelId, listener) => this.handlers.interest.set(channelId, listener),
     );
+    this.handlerScheduler = new HandlerScheduler(network);
+    this.listenerBacklogs = new ListenerBacklogs({
+      clock: network,
+      scheduler: this.handlerScheduler,
+      listeners: this.listeners,
+      channels: this.channels,
+      logger,
+      handlersBehind: host.handlersBehind,
+      reportMissed: host.reportMissed,
+    });
     const name = { service: this.instance.service, host: this.instance.host };
     this.handlers = new OwnHandlers(name, settings, this.meters, host.handlersChanged);
     this.queries = new QueryParser(settings);
     this.zoneSpellings = new ZoneSpellings(logger);
     this.zoneSpellings.note(settings.zone);
+  }
+
+  /** How far the handlers and listeners of a lane are behind with an origin's events. */
+  handlerLoad(origin: NodeId, lane = APPLICATION_LANE): HandlerLoad | undefined {
+    const ofServer = lane === APPLICATION_LANE ? this.serverLoad?.(origin) : undefined;
+    return combineLoads(ofServer, this.listenerBacklogs.loadOf(origin, lane));
   }
 
   /** @param direct the events that wait for single listeners. */

@@ -52,6 +52,10 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.settings.logger;
   }
 
+  get handlerScheduler(): NodeInternals['handlerScheduler'] {
+    return this.#parts.handlerScheduler;
+  }
+
   get joinState(): NodeInternals['joinState'] {
     return this.#parts.joinState;
   }
@@ -139,19 +143,23 @@ export class OwnInternals implements NodeInternals {
   }
 
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void {
-    this.#parts.handlerLoad = read;
+    this.#parts.serverLoad = read;
   }
 
-  handlersBehind(origin: NodeId): void {
+  handlersBehind(origin: NodeId, lane = APPLICATION_LANE): void {
     const running = this.#host.running();
     if (running === undefined || origin === this.#parts.id) return;
-    running.engine.handlersBehind(this.#parts.settings.network.now(), origin);
-    running.messaging.events.receiver.handlersBehind(origin);
+    if (lane === APPLICATION_LANE) running.engine.handlersBehind(this.#parts.settings.network.now(), origin);
+    running.messaging.events.receiver.handlersBehind(origin, lane);
     running.pump.drainAfterSend();
   }
 
-  reportMissed(info: MissedInfo): void {
-    if (this.#host.running() !== undefined) this.#parts.missed.add(info, null);
+  refuseWaitingRequests(): void {
+    this.#host.started()?.messaging.refuseWaitingRequests();
+  }
+
+  reportMissed(info: MissedInfo, lane = APPLICATION_LANE): void {
+    if (this.#host.running() !== undefined) this.#parts.missed.add(info, lane === APPLICATION_LANE ? null : lane);
   }
 
   onPartition(listener: (cause: string | undefined) => void): () => void {

@@ -64,6 +64,7 @@ export class RunningNode {
         this.messaging.resumeWriters();
       },
       () => this.messaging.events.sender.sendPending(),
+      parts.handlerScheduler,
     );
     const self = Object.freeze({ id, zone: settings.zone });
     this.leftBehind = new LeftBehindWarnings(network, labels);
@@ -80,10 +81,9 @@ export class RunningNode {
       interest: parts.handlers.interest,
       messageLost: message => listeners.messageLost.emit(message),
       leftBehind: this.leftBehind,
-      handlerLoad: origin => parts.handlerLoad?.(origin),
+      handlerLoad: (origin, lane) => parts.handlerLoad(origin, lane),
       isOrdered: lane => (lane === APPLICATION_LANE ? settings.ordered : parts.channels.isOrdered(lane)),
-      deliver: (lane, event) =>
-        lane === APPLICATION_LANE ? listeners.emitBroadcast(event) : parts.channels.deliver(lane, event),
+      deliver: (lane, event) => parts.listenerBacklogs.deliver(lane, event),
     });
     this.messaging.events.groups.expect(parts.expectations);
     this.portChecker = new PortChecker(engine, network, socket, this.messaging.reachability);
@@ -213,6 +213,8 @@ export class RunningNode {
     parts.handlers.drain();
     await messaging.close();
     await leaveGracefully(parts, engine, this.pump, this.socket, messaging.events);
+    const closing = parts.listenerBacklogs.close(parts.settings.closeTimeoutMs);
+    if (closing !== undefined) await closing;
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
     engine.counters.countUndelivered(parts.queue.countBroadcasts());

@@ -96,12 +96,6 @@ export class NodeListeners {
 
   readonly isChannelOpen = (channelId: string): boolean => (this.channels.get(channelId)?.all.length ?? 0) > 0;
 
-  emitBroadcast(event: BroadcastEvent): void {
-    this.broadcastEvent.emit(event);
-    if (this.broadcast.all.length > 0) this.broadcast.emit(event.payload, event);
-    event.release();
-  }
-
   emitChannel(channelId: string, event: BroadcastEvent): void {
     this.channels.get(channelId)!.emit(event.payload, event);
     event.release();

@@ -170,7 +170,11 @@ export class Messenger {
     if (this.local === messages) this.local = undefined;
     this.localBytes = 0;
     if (this.localLanes.size > 0) this.localLanes.clear();
-    for (const message of messages) this.receive(message);
+    for (const message of messages) this.pump.handlers.deliver(receiveIn, this, message);
     this.hooks.resumeWriters();
   }
+}
+
+function receiveIn(messenger: Messenger, message: UnicastEvent): void {
+  messenger.receive(message);
 }

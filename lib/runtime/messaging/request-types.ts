@@ -37,6 +37,18 @@ export interface ServeOptions {
    * @internal
    */
   readonly answerWhileLeaving?: boolean;
+  /**
+   * How many requests the handler takes at a time. Each counts until its promise settles. Default: no limit.
+   *
+   * @internal
+   */
+  readonly concurrency?: number | undefined;
+  /**
+   * Counts the requests that wait for the handler.
+   *
+   * @internal
+   */
+  readonly waiting?: { begin(): void; end(): void };
 }
 
 /**

@@ -14,6 +14,7 @@ import { ReplyQueue } from './reply-queue.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import { type ReplySink, ServedRequest } from './served-request.js';
 import type { RequestParts } from './call.js';
+import { WaitingRequests } from './waiting-requests.js';
 
 /** A request that its caller has not confirmed for this many keep-alive intervals is cancelled. */
 const MAX_SILENT_INTERVALS = 24;
@@ -42,6 +43,7 @@ export class RequestServer implements ReplySink {
   /** Number of open requests. */
   size = 0;
   readonly replies: ReplyQueue;
+  readonly waiting: WaitingRequests;
   private readonly budget: MemoryBudget;
   private readonly callers = new Map<NodeId, Caller>();
   private lastName: HandlerName | undefined;
@@ -50,6 +52,7 @@ export class RequestServer implements ReplySink {
 
   constructor(readonly parts: RequestParts) {
     this.replies = new ReplyQueue(parts.messenger, request => this.run(request));
+    this.waiting = new WaitingRequests(parts, request => this.replies.start(request));
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
     parts.messenger.on([Kind.oneWay], message => this.acceptOneWay(message));
   }
@@ -75,6 +78,7 @@ export class RequestServer implements ReplySink {
     const request = caller?.requests.get(id);
     if (kind === Kind.cancel) {
       this.parts.engine.unicast.withdrawLane(from, -id);
+      if (request !== undefined) this.waiting.recordGivenUp(request);
       request?.cancel();
     } else if (kind === Kind.drainingAck) {
       if (caller !== undefined) caller.state = 'idle';
@@ -82,9 +86,14 @@ export class RequestServer implements ReplySink {
     else request.silentIntervals = 0;
   }
 
-  /** Refuses the requests whose handlers have not started. They could otherwise start after the application has ended. */
-  refuseWaiting(): void {
-    for (const request of this.replies.waiting) {
+  /**
+   * Returns the requests whose handlers have not started to their callers. They could otherwise start after the
+   * application has ended.
+   * @param which `movable` keeps those that wait for their turn, and that no other member could answer.
+   */
+  refuseWaiting(which: 'movable' | 'all'): void {
+    const queued = this.waiting.list().filter(([, { name }]) => which === 'all' || this.isServedElsewhere(name));
+    for (const request of [...queued.map(([each]) => each), ...this.replies.waiting]) {
       if (!request.registration.isAdvertised || request.from.id === this.parts.messenger.self.id) continue;
       this.counters.requestsRefused++;
       request.cancel(Kind.busy);
@@ -117,6 +126,8 @@ export class RequestServer implements ReplySink {
 
   close(): void {
     this.isClosed = true;
+    // First, or a slot that becomes free would start one.
+    for (const [request] of this.waiting.list()) request.cancel(Kind.busy);
     for (const request of this.openRequests()) request.cancel(Kind.unknownRequest);
   }
 
@@ -146,6 +157,8 @@ export class RequestServer implements ReplySink {
     this.size--;
     if (!request.isAwaited) this.charge(request, -request.heldBytes);
     this.replies.remove(request);
+    this.waiting.remove(request);
+    if (!request.hasStarted) this.waiting.releaseSlot(request);
     const { meter } = request.registration;
     if (meter === undefined) return;
     if (request.startedAt === undefined) {
@@ -155,6 +168,11 @@ export class RequestServer implements ReplySink {
     meter.open--;
     if (!request.hasReplied) meter.countRequest(request.startedAt);
     if (request.hasFailed) meter.errors++;
+  }
+
+  private isServedElsewhere(name: HandlerName): boolean {
+    const { engine, directory } = this.parts;
+    return engine.members.some(({ id, state }) => state === 'up' && directory.profileOf(id).catalog.serves(name));
   }
 
   private addCaller(id: NodeId): Caller {
@@ -195,7 +213,8 @@ export class RequestServer implements ReplySink {
     this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
     this.parts.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
     if (registration.meter !== undefined) registration.meter.backlog++;
-    this.replies.start(request);
+    if (registration.runsApplicationCode) this.waiting.add(request, name);
+    else this.replies.start(request);
   }
 
   /** The handler gets a request that is already over, so that it holds no memory here and cannot reply. */
@@ -225,7 +244,8 @@ export class RequestServer implements ReplySink {
   }
 
   private run(request: ServedRequest): void {
-    const { handler, meter } = request.registration;
+    const { meter } = request.registration;
+    request.hasStarted = true;
     this.counters.requestsServed++;
     if (meter !== undefined) {
       meter.backlog--;
@@ -233,8 +253,11 @@ export class RequestServer implements ReplySink {
       request.startedAt = this.parts.scheduler.now();
     }
     try {
-      const result = runInCleanContext(handler, request);
-      if (!isPromise(result)) return endWith(request, result);
+      const result = this.callHandler(request);
+      if (!isPromise(result)) {
+        endWith(request, result);
+        return this.handlerEnded(request);
+      }
       // A handler may ignore a cancellation. It counts until it ends, or callers that time out would pile handlers up.
       request.isAwaited = !request.isOver;
       result.then(
@@ -249,12 +272,26 @@ export class RequestServer implements ReplySink {
       );
     } catch (error) {
       request.fail(error);
+      this.handlerEnded(request);
+    }
+  }
+
+  private callHandler(request: ServedRequest): unknown {
+    const { registration } = request;
+    if (!registration.runsApplicationCode) return runInCleanContext(registration.handler, request);
+    const { slice } = this.parts.handlerScheduler;
+    slice.beforeHandler(this.waiting.queueOf(registration).cost);
+    try {
+      return runInCleanContext(registration.handler, request);
+    } finally {
+      slice.afterHandler();
     }
   }
 
   private handlerEnded(request: ServedRequest): void {
     if (request.isAwaited && request.isOver) this.charge(request, -request.heldBytes);
     request.isAwaited = false;
+    this.waiting.releaseSlot(request);
   }
 
   private notify(caller: Caller, waitMs: number): void {

@@ -27,6 +27,9 @@ export class ServedRequest implements IncomingRequest {
   isOver = false;
   /** Whether the handler's promise is pending. */
   isAwaited = false;
+  /** Whether it counts against its handler's `concurrency`, and whether that handler was called. */
+  holdsSlot = false;
+  hasStarted = false;
   /** Keep-alive intervals since the caller last confirmed the request. */
   silentIntervals = 0;
   hasReplied = false;

@@ -60,10 +60,10 @@ describe('a cut path', () => {
   ])('%s', async (_title, starvedAfterMs, reports) => {
     disableRelays();
     const { network, caller, servers, send, cut } = await startLab(4);
-    const { pressure } = caller.node.running.engine.context;
+    const { ownDelay } = caller.node.running.engine.context;
     network.schedule(network.now() + 10 + starvedAfterMs, () => {
-      while (!pressure.isStarved) pressure.woke(100, network.now());
-      while (pressure.isStarved) pressure.woke(0, network.now());
+      while (!ownDelay.isStarved) ownDelay.woke(100, 0, network.now());
+      while (ownDelay.isStarved) ownDelay.woke(0, 0, network.now());
     });
     network.advance(10);
     cut(servers[0]);

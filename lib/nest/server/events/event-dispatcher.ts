@@ -1,6 +1,6 @@
 import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
 import { cutForLog } from '../../../runtime/base/text-size.js';
-import { BroadcastEvent } from '../../../engine/index.js';
+import type { BroadcastEvent } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
@@ -20,16 +20,19 @@ import { isError } from '../../codec/event-types.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import type { GwyhServerMetricName } from '../../monitoring/gwyh.metrics.js';
-import { HandlerBacklog } from './handler-backlog.js';
+import { HandlerBacklog } from '../../../runtime/handlers/backlog/handler-backlog.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
-import type { HandlerQueue } from './handler-queue.js';
-import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
+import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
+import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
+import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.js';
+import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
+import { backlogHostOf } from './backlog-host.js';
 import { GroupHandlers } from './group-handlers.js';
 import { KeyLocks } from './key-locks.js';
 import { ORDERING_KEY_HEADER, readOrderingKey } from '../../../runtime/messaging/ordering-key.js';
 import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import type { Retries } from './retries.js';
-import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
+import { ThrottledWarning } from '../../../runtime/base/throttled-warning.js';
 import { internalsOf, type NodeInternals } from '../../../runtime/node-internals.js';
 
 /** Releases an event's key. Undefined for an event without one. */
@@ -59,6 +62,7 @@ interface EventDispatcherHost extends HandlerHost {
 export class EventDispatcher implements EventRouteHost {
   readonly groups: GroupHandlers;
   readonly inFlight = new InFlight();
+  readonly slice: TimeSlice;
   /** Events in {@link runAll}, whose start hook may not have called a handler yet. */
   private readonly inHooks = new InFlight();
   /** All event handlers. They get the broadcasts of older releases, which send nothing to queue groups. */
@@ -84,7 +88,8 @@ export class EventDispatcher implements EventRouteHost {
   ) {
     const { logger, deserializer, maxHandlerBacklogBytes } = host;
     this.internals = internalsOf(node);
-    this.backlog = new HandlerBacklog(node, maxHandlerBacklogBytes, logger);
+    this.slice = this.internals.handlerScheduler.slice;
+    this.backlog = new HandlerBacklog(backlogHostOf(node), maxHandlerBacklogBytes, logger);
     this.locks = new KeyLocks(this.backlog);
     this.startupQueue = this.backlog.createQueue('the application to start', 0, MAX_STARTUP_WAIT_MS);
     this.deserializerQueue = this.backlog.createQueue('the deserializer', undefined);
@@ -108,7 +113,7 @@ export class EventDispatcher implements EventRouteHost {
   }
 
   get hasPendingEvents(): boolean {
-    return this.unfinished !== undefined || this.groups.running.size > 0;
+    return this.unfinished !== undefined || this.groups.hasPendingEvents;
   }
 
   metrics(): GwyhMetrics<GwyhServerMetricName> {
@@ -215,8 +220,31 @@ export class EventDispatcher implements EventRouteHost {
   }
 
   private receive(broadcast: BroadcastEvent): void {
-    if (this.startupQueue.isBusy) this.hold(this.startupQueue, broadcast, copy => this.lockKey(copy));
-    else this.lockKey(broadcast);
+    if (this.startupQueue.isBusy) this.hold(this.startupQueue, broadcast, copy => this.awaitLoop(copy));
+    else this.awaitLoop(broadcast);
+  }
+
+  private awaitLoop(broadcast: BroadcastEvent): void {
+    const loop = this.backlog.loopFor(broadcast.origin.id);
+    if (loop === undefined) this.lockKey(broadcast);
+    else this.holdForLoop(loop, broadcast);
+  }
+
+  private holdForLoop(loop: HandlerQueue, broadcast: BroadcastEvent): void {
+    const routes = this.peekRoutes(broadcast);
+    // Gossip also brings events that no handler here takes, and those cost no time.
+    if (routes === undefined && this.host.deserializer === undefined)
+      return this.decode(broadcast, undefined, undefined);
+    this.hold(loop, broadcast, copy => this.lockKey(copy), undefined, routes?.[0]!.listing.meter);
+  }
+
+  private peekRoutes({ bytes, start, end }: BroadcastEvent): EventRoute[] | undefined {
+    try {
+      return (isRouted(bytes, start) ? this.plainRouter : this.router).find(readPattern(bytes, start, end));
+    } catch {
+      // `decode()` reports it.
+      return undefined;
+    }
   }
 
   /** An event holds its key from here until it ends, so that no later one passes it in a handler's queue. */
@@ -237,40 +265,49 @@ export class EventDispatcher implements EventRouteHost {
     // It takes the same steps as a broadcast, since each queue may hold an earlier one.
     const key = readOrderingKey(message.payload);
     const { queue } = routes[0]!;
-    this.waitIn(this.startupQueue, event, undefined, () =>
+    const lockKey = (): void =>
       this.waitIn(key === undefined ? undefined : this.locks.queueOf(key), event, undefined, () => {
         const unlock = key === undefined ? undefined : this.locks.lock(key);
         const start = (): void => this.groups.start(queue, routes, event, this.inHooks, unlock);
         this.waitIn(this.deserializerQueue, event, unlock, () => this.waitIn(queue, event, unlock, start));
-      }),
+      });
+    this.waitIn(this.startupQueue, event, undefined, () =>
+      this.waitIn(this.backlog.loopFor(event.from.id), event, undefined, lockKey, queue.meter),
     );
     return true;
   };
 
   /** Calls `next` at once, unless the queue is busy. */
-  private waitIn(queue: HandlerQueue | undefined, event: IncomingGroupEvent, unlock: Unlock, next: () => void): void {
+  private waitIn(
+    queue: HandlerQueue | undefined,
+    event: IncomingGroupEvent,
+    unlock: Unlock,
+    next: () => void,
+    meter?: Meter,
+  ): void {
     if (!queue?.isBusy) return next();
     const bytes = event.message.payload.length + event.message.pattern.length;
     const drop = (): void => {
       event.drop();
       unlock?.();
     };
-    this.backlog.add(queue, { origin: event.from }, bytes, () => runInCleanContext(next), drop);
+    this.backlog.add(queue, { origin: event.from }, bytes, () => runInCleanContext(next), drop, meter);
   }
 
   /** Queues a copy of the encoded event, whose size is known, unlike that of the decoded data. */
   private hold(
     queue: HandlerQueue,
-    { origin, sequence, hops, receivedFrom, payload }: BroadcastEvent,
+    broadcast: BroadcastEvent,
     next: (copy: BroadcastEvent) => void,
     onDrop?: () => void,
+    meter?: Meter,
   ): void {
-    const copy = new BroadcastEvent(origin, sequence, hops, receivedFrom, payload.slice(), 0, payload.length);
+    const copy = broadcast.copy();
     const run = (): void => {
       next(copy);
       copy.release();
     };
-    this.backlog.add(queue, copy, payload.length, run, onDrop);
+    this.backlog.add(queue, copy, copy.end, run, onDrop, meter);
   }
 
   /** Separate from `decode`, where the closure would allocate a context for every event. */
@@ -330,6 +367,9 @@ export class EventDispatcher implements EventRouteHost {
     try {
       const packet = deserializer.deserialize(event, { channel: event.pattern });
       if (!isPromise(packet)) return dispatch(packet);
+      // The handler follows in a promise callback, so the next event must wait for that time to be measured.
+      this.slice.beforeHandler(this.deserializerQueue.cost);
+      this.slice.afterHandler();
       // Counted as in flight already, so that shutdown waits for the handler that follows.
       this.inFlight.begin();
       this.deserializerQueue.begin();
@@ -370,9 +410,11 @@ export class EventDispatcher implements EventRouteHost {
     const { queue } = routes[0]!;
     queue.begin();
     this.inHooks.begin();
+    this.slice.beforeHandler(queue.cost);
     const running = this.host.hasHooks()
       ? this.host.handleWithHooks(pattern, data, context)
       : Promise.all(routes.map(route => route.runToEnd(data, context)));
+    this.slice.afterHandler();
     void running
       .catch(error => this.handlerRejected(pattern, error))
       .then(() => {

@@ -6,12 +6,14 @@ import type { Listing } from '../../../runtime/monitoring/statistics/meters.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
 import { takeFilteredError } from '../../internals/exception-filters.js';
 import { summarizeError } from '../errors/handler-errors.js';
-import type { HandlerQueue } from './handler-queue.js';
-import type { InFlight } from '../../../runtime/lifecycle/in-flight.js';
+import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
+import type { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
+import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.js';
 
 /** Receives the outcome of handler calls. */
 export interface EventRouteHost {
   readonly inFlight: InFlight;
+  readonly slice: TimeSlice;
   /** The handler threw or rejected, and Nest has not logged it. */
   handlerRejected(pattern: string, error: unknown): void;
   /** The Observable that the handler returned failed. */
@@ -51,12 +53,16 @@ export class EventRoute {
   run(data: unknown, context: GwyhContext): void {
     this.queue.begin();
     const stopTimer = this.begin().sample();
+    const { slice } = this.host;
     let result: unknown;
+    slice.beforeHandler(this.queue.cost);
     try {
       result = this.handler(data, context);
     } catch (error) {
+      slice.afterHandler();
       return this.leaveFailed('handlerRejected', error, context, stopTimer);
     }
+    slice.afterHandler();
     if (!isPromise(result)) return this.returned(result, context, stopTimer);
     const call = this.idleCalls.pop() ?? this.createCall();
     call.context = context;

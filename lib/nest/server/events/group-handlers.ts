@@ -3,17 +3,19 @@ import { describeValue } from '../../../runtime/base/errors.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
 import { type GroupMessage, type HandlerFailure, NO_GROUP } from '../../../runtime/messaging/group-messages.js';
 import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
+import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.js';
+import { backlogHostOf } from './backlog-host.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { reportFailedAttempt, type Thrown } from './failed-attempt.js';
-import { HandlerBacklog } from './handler-backlog.js';
-import type { HandlerQueue } from './handler-queue.js';
+import { HandlerBacklog } from '../../../runtime/handlers/backlog/handler-backlog.js';
+import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
 import { KeyLocks } from './key-locks.js';
 import { ORDERING_KEY_HEADER, readOrderingKey } from '../../../runtime/messaging/ordering-key.js';
 import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import { longerBackoff, type Retries } from './retries.js';
 import { StuckWarnings } from './stuck-warnings.js';
-import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
+import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import { decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
@@ -34,8 +36,9 @@ interface GroupEventHost extends HandlerHost {
 export class GroupHandlers {
   /** Separate from that of plain events, which a full group would otherwise displace. */
   readonly backlog: HandlerBacklog;
-  /** Events that have begun and not ended. While one waits, another of its pattern is running. */
-  readonly running = new InFlight();
+  /** Events that have begun and not ended. */
+  private readonly running = new InFlight();
+  private readonly slice: TimeSlice;
   private readonly routers = new Map<string, EventRouter>();
   private readonly patterns = new Map<string, GroupPattern>();
   /** By the first route of the pattern. */
@@ -53,13 +56,18 @@ export class GroupHandlers {
     private readonly node: GwyhNode,
     private readonly host: GroupEventHost,
   ) {
-    this.backlog = new HandlerBacklog(node, host.maxHandlerBacklogBytes, host.logger, true);
+    this.backlog = new HandlerBacklog(backlogHostOf(node), host.maxHandlerBacklogBytes, host.logger, true);
+    this.slice = internalsOf(node).handlerScheduler.slice;
     this.locks = new KeyLocks(this.backlog, Infinity);
     this.stuck = new StuckWarnings(node, host.logger);
   }
 
   get isServing(): boolean {
     return this.leave !== undefined;
+  }
+
+  get hasPendingEvents(): boolean {
+    return this.running.size + this.backlog.waiting.size > 0;
   }
 
   /** @param concurrency the handler's own. */
@@ -131,7 +139,13 @@ export class GroupHandlers {
     const lock = key && `${message.group}\0${key}`;
     const bytes = message.payload.length + message.pattern.length;
     const waitIn = (line: HandlerQueue, next: () => boolean): boolean =>
-      backlog.offer(line, event, bytes, () => runInCleanContext(next) || event.handBack());
+      backlog.offer(
+        line,
+        event,
+        bytes,
+        () => runInCleanContext(next) || event.handBack(),
+        line === backlog.loop ? queue.meter : undefined,
+      );
     const start = (): boolean => {
       const line = lock === undefined ? undefined : this.locks.queueOf(lock);
       if (line !== undefined) return waitIn(line, enter);
@@ -139,7 +153,8 @@ export class GroupHandlers {
       return true;
     };
     const enter = (): boolean => (queue.isBusy ? waitIn(queue, start) : start());
-    return enter();
+    const loop = backlog.loopFor(event.from.id);
+    return loop === undefined ? enter() : waitIn(loop, enter);
   }
 
   private async finish(timeoutMs: number): Promise<void> {
@@ -152,10 +167,10 @@ export class GroupHandlers {
       running.end();
     });
     // The second half is left to the handlers that have started.
-    if (!(await running.settled(timeoutMs / 2))) {
+    if (!(await this.settled(timeoutMs / 2))) {
       this.isHandingBack = true;
       backlog.handBack(true);
-      await running.settled(timeoutMs / 2);
+      await this.settled(timeoutMs / 2);
     }
     this.isDrained = true;
     const unfinished = running.size - Number(isArriving);
@@ -168,6 +183,17 @@ export class GroupHandlers {
       `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms. ` +
         'Closing anyway; raise "gracePeriodMs" to wait longer.',
     );
+  }
+
+  /** Resolves to true once no event waits or runs, or to false after `timeoutMs`. */
+  private async settled(timeoutMs: number): Promise<boolean> {
+    const deadline = performance.now() + timeoutMs;
+    if (!(await this.running.settled(timeoutMs))) return false;
+    // Events that wait for the event loop start after the running ones have ended.
+    for (const stage of [this.backlog.waiting, this.running]) {
+      if (stage.size > 0 && !(await stage.settled(Math.max(0, deadline - performance.now())))) return false;
+    }
+    return true;
   }
 
   private receive(message: GroupMessage, event: IncomingGroupEvent): boolean {
@@ -200,7 +226,10 @@ export class GroupHandlers {
     if (!event.begin()) return onEnd?.();
     queue.begin();
     running.begin();
-    void this.run(routes, event.message, event).then(outcome => {
+    this.slice.beforeHandler(queue.cost);
+    const ended = this.run(routes, event.message, event);
+    this.slice.afterHandler();
+    void ended.then(outcome => {
       if (outcome === 'dropped') event.drop();
       else event.end(outcome === 'done' ? undefined : outcome);
       queue.end();

@@ -1,5 +1,5 @@
-import type { HandlerBacklog } from './handler-backlog.js';
-import type { HandlerQueue } from './handler-queue.js';
+import type { HandlerBacklog } from '../../../runtime/handlers/backlog/handler-backlog.js';
+import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
 
 /** Lets one event of each key proceed at a time. Holds nothing for a key without unfinished events. */
 export class KeyLocks {
@@ -19,6 +19,7 @@ export class KeyLocks {
     if (known !== undefined) return known.isBusy ? known : undefined;
     const queue = this.backlog.createKeyQueue(key, this.maxWaitMs);
     queue.begin();
+    queue.line.watch(() => this.forget(key, queue));
     this.locked.set(key, queue);
     return queue;
   }
@@ -33,8 +34,12 @@ export class KeyLocks {
 
   private unlock(key: string): void {
     const queue = this.locked.get(key);
-    queue?.end();
-    const isIdle = queue === undefined || (!queue.isBusy && queue.length === 0);
-    if (isIdle && this.locked.get(key) === queue) this.locked.delete(key);
+    if (queue === undefined) this.locked.delete(key);
+    else queue.end();
+  }
+
+  /** The key's queue is idle. */
+  private forget(key: string, queue: HandlerQueue): void {
+    if (this.locked.get(key) === queue) this.locked.delete(key);
   }
 }

@@ -13,7 +13,7 @@ import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
 import { describeHandlerError, hasMessage, summarizeError } from '../errors/handler-errors.js';
 import { internalsOf } from '../../../runtime/node-internals.js';
 import { STARTING_NAME, STATUS_NAMESPACE } from '../../../runtime/base/reserved-names.js';
-import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
+import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
 import { type FilteredError, takeFilteredError } from '../../internals/exception-filters.js';
 import { installHandlerObservers, observeHandler } from '../../internals/handler-calls.js';
 import { NAMESPACE } from '../../codec/request-codec.js';
@@ -34,6 +34,7 @@ interface Entry {
   readonly handler: MessageHandler;
   /** Set for a pattern with wildcards. */
   readonly matches: ((name: string) => boolean) | undefined;
+  readonly concurrency: number | undefined;
   stop?: () => void;
   hasMetEvent?: boolean;
 }
@@ -50,6 +51,7 @@ interface Stream {
 export class RequestHandlers {
   private readonly handlers = new Map<string, Entry>();
   private readonly encoder: PayloadEncoder;
+  /** The requests that wait for a handler, and those that have one. */
   private readonly inFlight = new InFlight();
   private readonly streams = new Set<Stream>();
   /** Set during a drain: the age at which a stream is taken for endless. */
@@ -71,8 +73,8 @@ export class RequestHandlers {
   }
 
   /** As in Nest's own servers, the last handler of a pattern wins. */
-  add(pattern: string, wildcards: boolean, handler: MessageHandler): void {
-    this.handlers.set(pattern, { handler, matches: wildcards ? compilePattern(pattern) : undefined });
+  add(pattern: string, wildcards: boolean, handler: MessageHandler, concurrency?: number): void {
+    this.handlers.set(pattern, { handler, concurrency, matches: wildcards ? compilePattern(pattern) : undefined });
     this.hasWildcards ||= wildcards;
   }
 
@@ -114,7 +116,12 @@ export class RequestHandlers {
     }
     const internals = internalsOf(this.node);
     for (const [pattern, entry] of this.handlers) {
-      const options = { namespace: NAMESPACE, wildcards: entry.matches !== undefined };
+      const options = {
+        namespace: NAMESPACE,
+        wildcards: entry.matches !== undefined,
+        concurrency: entry.concurrency,
+        waiting: this.inFlight,
+      };
       entry.stop ??= internals.serveReserved(pattern, request => this.receive(entry.handler, request), options);
       this.isServing = true;
     }
@@ -137,7 +144,9 @@ export class RequestHandlers {
     void this.node.drain();
     this.endlessAfterMs = timeoutMs / 2;
     for (const stream of this.streams) this.endIfEndless(stream);
-    if (await this.inFlight.settled(timeoutMs)) return;
+    await this.inFlight.settled(timeoutMs);
+    internalsOf(this.node).refuseWaitingRequests();
+    if (this.inFlight.size === 0) return;
     this.host.logger.warn(
       'GWYH_SHUTDOWN_HANDLERS_RUNNING',
       `${this.inFlight.size} request handlers are still running after ${timeoutMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,

@@ -21,7 +21,8 @@ export interface DeliveryParts extends MessagingParts {
   readonly undelivered: UndeliveredWarnings;
   readonly unhandled: UnhandledEvents;
   readonly backpressure: BackpressureWarnings;
-  handlerLoad(origin: NodeId): HandlerLoad | undefined;
+  /** @param lane by default the application's. */
+  handlerLoad(origin: NodeId, lane?: string): HandlerLoad | undefined;
   messageLost(message: LostMessage): void;
   isOrdered(lane: string): boolean;
   deliver(lane: string, event: BroadcastEvent): void;

@@ -99,8 +99,8 @@ export class DirectReceiver implements SourceHost {
   }
 
   /** The emitter's events have begun to wait for handlers. */
-  handlersBehind(origin: NodeId): void {
-    const source = this.findSource(origin, APPLICATION_LANE);
+  handlersBehind(origin: NodeId, lane: string): void {
+    const source = this.findSource(origin, lane);
     if (source !== undefined && source.inbox.received > 0) source.reports.send();
   }
 

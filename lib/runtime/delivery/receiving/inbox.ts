@@ -168,10 +168,9 @@ export class Inbox {
       if (this.parts.isOrdered(this.lane)) this.parts.engine.expectFrom(this.id, event.sequence);
     }
     if (this.heldBytes === 0 && !this.mustWaitFor(follows)) return this.deliverGossiped(event, follows, offset);
-    const { origin, sequence, hops, receivedFrom, payload } = event;
-    const copy = new BroadcastEvent(origin, sequence, hops, receivedFrom, payload.slice(), 0, payload.length);
+    const copy = event.copy();
     this.heldEvents.push({ event: copy, follows, offset });
-    this.heldBytes += payload.length + HELD_BYTES;
+    this.heldBytes += copy.end + HELD_BYTES;
     this.release();
   }
 

@@ -1,5 +1,4 @@
 import { areHandlersBusy } from '../../../engine/index.js';
-import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeProgress, type Progress } from '../messages/direct-messages.js';
@@ -104,7 +103,7 @@ export class ProgressReports {
 
   private readHandlers(): HandlerReport {
     const { id, lane } = this.inbox;
-    const load = lane === APPLICATION_LANE ? this.parts.handlerLoad(id) : undefined;
+    const load = this.parts.handlerLoad(id, lane);
     if (load === undefined) return {};
     const { waiting, room } = load;
     const isBusy = areHandlersBusy(load);

@@ -77,10 +77,13 @@ export class Channels {
 
   readonly isOrdered = (channelId: string): boolean => this.ordered.has(channelId) && !this.preambles.has(channelId);
 
-  deliver(channelId: string, event: BroadcastEvent): void {
-    const ahead = this.preambles.channelOf(channelId);
-    if (ahead === undefined) this.listeners.emitChannel(channelId, event);
-    else ahead.receiveOriginal(event);
+  sendsAhead(channelId: string): boolean {
+    return this.preambles.channelOf(channelId) !== undefined;
+  }
+
+  /** Requires `sendsAhead()`. */
+  deliverAhead(channelId: string, event: BroadcastEvent): void {
+    this.preambles.channelOf(channelId)!.receiveOriginal(event);
   }
 
   /** The channels that learn of a late join through `onMissed`. One that tracks gaps follows the join itself. */

@@ -1,4 +1,5 @@
 import { type Endpoint, type EngineEvent, Fifo, type GwyhEngine } from '../../../engine/index.js';
+import { HandlerScheduler } from '../../handlers/scheduling/handler-scheduler.js';
 import type { DatagramNetwork, DatagramSocket } from '../../network/datagram-network.js';
 import { withSlack } from '../../network/timer-slack.js';
 import { DatagramSender } from './datagram-sender.js';
@@ -95,7 +96,12 @@ export class EnginePump {
   /** When the last local messages left, if they were a burst. */
   private burstAt = -Infinity;
   private isDispatching = false;
+  /** Whether the dispatch waits until a batch of handlers has been measured. */
+  private isPaused = false;
+  /** The end of the dispatch's time budget, less `slowMs` of the handlers. */
   private dispatchUntil = 0;
+  /** Datagrams read since the handlers last asked. */
+  private arrivalsSinceAsked = 0;
   private isSocketFull = false;
   private isStopped = false;
   /** Datagrams deferred while busy, their sources, and their earliest possible arrival times. */
@@ -119,6 +125,7 @@ export class EnginePump {
     private readonly onEvent: (event: EngineEvent) => void,
     private readonly onTurn: () => void = () => undefined,
     private readonly beforeSend: () => void = () => undefined,
+    readonly handlers = new HandlerScheduler(network),
   ) {
     this.sender = new DatagramSender(engine, socket);
     this.inputWait = new InputWait(engine.now, callback => network.endOfTurn(callback));
@@ -129,11 +136,18 @@ export class EnginePump {
     });
     this.busyPeriod = new WorkTimer(() => network.cpuTime?.());
     this.catchUpPeriod = new WorkTimer(() => network.cpuTime?.());
+    handlers.source = {
+      hasInput: () => this.hasInput(),
+      // What arrived before their messages has been dispatched, so they need not wait to read a cache.
+      beforeHandlers: () => this.readBarrier?.open(),
+      afterHandlers: () => this.endPause(),
+    };
   }
 
   receive(from: Endpoint, datagram: Uint8Array): void {
     if (this.isStopped) return;
     this.arrivals++;
+    this.arrivalsSinceAsked++;
     if (this.readBarrier !== undefined) this.readBarrier.arrivals++;
     const now = this.network.now();
     this.inputWait.recordDelay(now - this.timerExpectedAt, now);
@@ -242,9 +256,20 @@ export class EnginePump {
     return this.network.afterReactions !== undefined && this.engine.peerCount > 0 && !this.isStopped;
   }
 
+  private get hasUnhandled(): boolean {
+    return !this.isStopped && (this.engine.waitingEvents > 0 || this.backlog.length > 0);
+  }
+
+  /** A turn that has read all that it may has probably left more in the socket. */
+  private hasInput(): boolean {
+    const mayHaveMore = this.arrivalsSinceAsked >= READS_PER_TURN;
+    this.arrivalsSinceAsked = 0;
+    return mayHaveMore || this.hasUnhandled;
+  }
+
   private createReadBarrier(): ReadBarrier {
     return new ReadBarrier(this.network, this.socket, {
-      hasUnhandled: () => !this.isStopped && (this.engine.waitingEvents > 0 || this.backlog.length > 0),
+      hasUnhandled: () => this.hasUnhandled,
       handle: this.drain,
       afterReactions: callback => this.network.afterReactions!(callback),
     });
@@ -265,7 +290,7 @@ export class EnginePump {
   private dispatchAndResume(): void {
     // Handlers that emit also drain, and must not extend the running dispatch's time budget.
     if (!this.isDispatching) {
-      this.dispatchUntil = this.drainedAt + TURN_MS;
+      this.dispatchUntil = this.drainedAt + TURN_MS - this.handlers.slice.slowMs;
       this.dispatch();
     }
     this.onTurn();
@@ -341,6 +366,7 @@ export class EnginePump {
     const { engine, network } = this;
     this.isDispatching = false;
     for (let count = 0; !this.isStopped;) {
+      if (this.handlers.slice.state === 'measuring' && engine.waitingEvents > 0) return this.pause();
       const event = engine.nextEvent();
       if (event === undefined) return this.endDispatch(count);
       // What arrived before this event has been dispatched, so its handlers need not wait.
@@ -349,17 +375,38 @@ export class EnginePump {
       // A large unicast message may be a batch of events.
       count += event.type === 'unicast' && event.length > SMALL_BYTES ? EVENTS_AT_ONCE / 2 : 1;
       if (count < EVENTS_AT_ONCE || network.afterReactions === undefined) continue;
-      // Yield to the event loop if the budget is spent, otherwise only to promise callbacks.
-      if (network.now() >= this.dispatchUntil) {
-        this.noteWait();
-        // Block other dispatches, because a pending drain may run before the end of this turn.
-        this.isDispatching = true;
-        return network.endOfTurn(this.resumeDispatch);
-      }
+      if (this.isOutOfTime) return this.dispatchNextTurn();
       this.isDispatching = true;
       return network.afterReactions(this.dispatch);
     }
   };
+
+  /**
+   * Slow handlers have a limit of their own. If they used up this budget too, their backlog would stay in the engine, where
+   * invalidations and cancellations wait behind it.
+   */
+  private get isOutOfTime(): boolean {
+    return this.network.now() >= this.dispatchUntil + this.handlers.slice.slowMs;
+  }
+
+  private dispatchNextTurn(): void {
+    this.noteWait();
+    // Block other dispatches, because a pending drain may run before the end of this turn.
+    this.isDispatching = true;
+    this.network.endOfTurn(this.resumeDispatch);
+  }
+
+  private pause(): void {
+    this.isDispatching = true;
+    this.isPaused = true;
+  }
+
+  private endPause(): void {
+    if (!this.isPaused) return;
+    this.isPaused = false;
+    if (this.isOutOfTime) this.dispatchNextTurn();
+    else this.dispatch();
+  }
 
   private readonly resumeDispatch = (): void => {
     this.isDispatching = false;

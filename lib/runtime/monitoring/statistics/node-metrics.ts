@@ -98,6 +98,7 @@ export const NODE_METRICS: Record<string, Definition> = {
   groupEventsReceived: ['gwyh_group_events_received_total', 'Group events that this node took.'],
   groupEventsPending: ['gwyh_group_events_pending', 'Own group events whose handlers have not ended.'],
   cpuPressure: ['gwyh_cpu_pressure', 'How short of CPU this node is, from 0 to 4.', 'max'],
+  requestsShed: ['gwyh_requests_shed_total', 'Incoming requests that their callers gave up before they started.'],
   socketOffload: ['gwyh_socket_offload', '1 while the socket uses segmentation offload.', 'max'],
 };
 

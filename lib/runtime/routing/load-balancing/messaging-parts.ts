@@ -1,5 +1,6 @@
 import type { GwyhEngine } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
+import type { HandlerScheduler } from '../../handlers/scheduling/handler-scheduler.js';
 import type { Directory } from '../directory/directory.js';
 import type { JoinProgress } from '../directory/join-progress.js';
 import type { OwnHandlers } from '../directory/own-handlers.js';
@@ -16,6 +17,7 @@ export interface MessagingParts {
   readonly settings: NodeSettings;
   readonly engine: GwyhEngine;
   readonly handlers: OwnHandlers;
+  readonly handlerScheduler: HandlerScheduler;
   readonly messenger: Messenger;
   readonly scheduler: Scheduler;
   readonly directory: Directory;

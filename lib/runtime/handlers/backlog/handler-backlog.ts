@@ -1,24 +1,39 @@
-import type { HandlerLoad, NodeId } from '../../../engine/index.js';
-import type { IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
-import { maskKey } from '../../../runtime/base/mask-key.js';
-import { describeValue } from '../../../runtime/base/errors.js';
-import { hasRoom } from '../../../runtime/base/memory-share.js';
-import type { BroadcastMeta, GwyhNode } from '../../../runtime/index.js';
-import type { Log } from '../../../runtime/base/log.js';
-import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
-import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
+import type { BroadcastMeta, HandlerLoad, MissedInfo, NodeId } from '../../../engine/index.js';
+import type { Clock } from '../../base/coalescer.js';
+import { describeValue } from '../../base/errors.js';
+import type { Log } from '../../base/log.js';
+import { maskKey } from '../../base/mask-key.js';
+import { hasRoom } from '../../base/memory-share.js';
+import { ThrottledWarning } from '../../base/throttled-warning.js';
+import type { Meter } from '../../monitoring/statistics/meter.js';
+import type { IncomingGroupEvent } from '../../routing/directory/own-groups.js';
+import type { HandlerScheduler } from '../scheduling/handler-scheduler.js';
 import { BacklogShares, STOP_SLOWING_MS } from './backlog-shares.js';
-import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
-import { internalsOf } from '../../../runtime/node-internals.js';
+import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
+import { InFlight } from './in-flight.js';
+import { LoopQueue } from './loop-queue.js';
 
 /** Memory of a waiting event besides its payload: the entry, its closure, the metadata and the byte array. */
 export const ENTRY_BYTES = 512;
 
 const CHECK_MS = 100;
 
+/** What a backlog needs from its node. */
+export interface BacklogHost {
+  readonly clock: Clock;
+  readonly scheduler: HandlerScheduler;
+  /** The channel, if the events are not the application's. */
+  readonly lane?: string;
+  readonly isClosed: boolean;
+  handlersBehind(origin: NodeId): void;
+  reportMissed(info: MissedInfo): void;
+}
+
 /** The events that wait in all handler queues. Bounds their memory, slows senders and raises `missed`. */
 export class HandlerBacklog {
   readonly waiting = new InFlight();
+  /** The first step of each event that arrives while the scheduler's `mustWait()` holds. */
+  readonly loop: LoopQueue;
   bytes = 0;
   dropped = 0;
   /** The queues that have held events since the last check. */
@@ -34,11 +49,13 @@ export class HandlerBacklog {
 
   /** @param isForGroups keeps the events of a closing node, which waits for their handlers. */
   constructor(
-    private readonly node: GwyhNode,
+    private readonly host: BacklogHost,
     private readonly maxBytes: number,
     logger: Log,
     private readonly isForGroups = false,
   ) {
+    // `missed` is about broadcasts, so the events of groups are never overdue.
+    this.loop = new LoopQueue(isForGroups ? Infinity : undefined);
     this.shares = new BacklogShares(maxBytes);
     this.overflow = new ThrottledWarning(logger, 'GWYH_HANDLER_BACKLOG_FULL');
     this.overdue = new ThrottledWarning(logger, 'GWYH_HANDLER_BACKLOG_OVERDUE');
@@ -46,7 +63,10 @@ export class HandlerBacklog {
 
   /** @param name What its events wait for, as shown in the log. */
   createQueue(name: string, concurrency: number | undefined, maxWaitMs?: number): HandlerQueue {
-    const queue: HandlerQueue = new HandlerQueue(name, event => this.start(queue, event), concurrency, maxWaitMs);
+    // What a queue without slots releases goes on to `loop`.
+    const scheduler = concurrency === 0 ? undefined : this.host.scheduler;
+    const start = (event: WaitingEvent): void => this.start(queue, event);
+    const queue: HandlerQueue = new HandlerQueue(name, start, concurrency, maxWaitMs, scheduler);
     this.queues.add(queue);
     return queue;
   }
@@ -58,12 +78,18 @@ export class HandlerBacklog {
       event => this.start(queue, event),
       1,
       maxWaitMs,
+      this.host.scheduler,
     );
     return queue;
   }
 
+  /** The queue that an event which has just arrived has to wait in first, if any. */
+  loopFor(sender: NodeId): HandlerQueue | undefined {
+    return this.host.scheduler.mustWait(sender) ? this.loop : undefined;
+  }
+
   loadOf(origin: NodeId): Omit<HandlerLoad, 'handled'> {
-    const now = this.node.clock.now();
+    const now = this.host.clock.now();
     let utilization = 0;
     for (const queue of this.queues)
       if (!queue.isStuck(now, STOP_SLOWING_MS)) utilization = Math.max(utilization, queue.utilization);
@@ -77,20 +103,21 @@ export class HandlerBacklog {
     payloadBytes: number,
     run: () => void,
     onDrop?: () => void,
+    meter?: Meter,
   ): void {
-    const now = this.node.clock.now();
-    const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run, onDrop };
+    const now = this.host.clock.now();
+    const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run, onDrop, meter };
     this.push(queue, event, now);
-    if (this.shares.add(queue, event, this.bytes, now)) internalsOf(this.node).handlersBehind(origin.id);
+    if (this.shares.add(queue, event, this.bytes, now)) this.host.handlersBehind(origin.id);
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
   }
 
   /** The same for an event of a queue group, whose owner keeps it if there is no room. Returns whether there is. */
-  offer(queue: HandlerQueue, group: IncomingGroupEvent, payloadBytes: number, run: () => void): boolean {
-    const now = this.node.clock.now();
+  offer(queue: HandlerQueue, group: IncomingGroupEvent, payloadBytes: number, run: () => void, meter?: Meter): boolean {
+    const now = this.host.clock.now();
     const bytes = payloadBytes + ENTRY_BYTES;
     if (!hasRoom(this.maxBytes, this.bytes, queue.bytes, bytes)) return false;
-    const event: WaitingEvent = { origin: group.from, bytes, since: now, run, group };
+    const event: WaitingEvent = { origin: group.from, bytes, since: now, run, group, meter };
     this.push(queue, event, now);
     group.wait(queue.line, () => {
       // It may have moved on to another queue.
@@ -121,10 +148,12 @@ export class HandlerBacklog {
 
   private push(queue: HandlerQueue, event: WaitingEvent, now: number): void {
     queue.push(event, now);
+    if (queue === this.loop)
+      this.host.scheduler.waitInOrder(event.origin.id, () => this.leaveLoop(event), this.host.lane);
     this.active.add(queue);
     this.waiting.begin();
     this.bytes += event.bytes;
-    this.cancelCheck ??= this.node.clock.schedule(now + CHECK_MS, this.check);
+    this.cancelCheck ??= this.host.clock.schedule(now + CHECK_MS, this.check);
   }
 
   private release(queue: HandlerQueue, event: WaitingEvent): void {
@@ -133,30 +162,42 @@ export class HandlerBacklog {
     this.waiting.end();
   }
 
+  private leaveLoop(event: WaitingEvent): void {
+    const { run } = event;
+    // It may have been dropped, or its owner may have taken it back.
+    if (run === undefined) return;
+    this.release(this.loop, event);
+    this.loop.take(event, this.host.clock.now());
+    this.proceed(event, run);
+  }
+
   private start(queue: HandlerQueue, event: WaitingEvent): void {
     // Dropping an event frees its key for the next one.
     if (this.isClearing) return this.drop(queue, event);
     this.release(queue, event);
+    this.proceed(event, event.run!);
+  }
+
+  private proceed(event: WaitingEvent, run: () => void): void {
     this.startingSince = event.since;
-    const { run } = event;
     event.run = undefined;
-    run!();
+    run();
     this.startingSince = undefined;
   }
 
   private readonly check = (): void => {
-    if (this.node.isClosed) return this.isForGroups ? undefined : this.clear();
-    const now = this.node.clock.now();
+    if (this.host.isClosed) return this.isForGroups ? undefined : this.clear();
+    const now = this.host.clock.now();
     for (const queue of this.active) {
       queue.check(now);
       if (queue.length === 0) this.active.delete(queue);
       if (!queue.takeOverdue(now)) continue;
       this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
-      internalsOf(this.node).reportMissed({ reason: 'delayed', count: queue.length });
+      this.host.reportMissed({ reason: 'delayed', count: queue.length });
     }
     this.shares.check(now);
     this.cancelCheck =
-      this.active.size > 0 || !this.shares.isEmpty ? this.node.clock.schedule(now + CHECK_MS, this.check) : undefined;
+      this.active.size > 0 || !this.shares.isEmpty ? this.host.clock.schedule(now + CHECK_MS, this.check) : undefined;
   };
 
   /** Takes from the largest queue, so that one pattern cannot crowd out the others. */
@@ -172,8 +213,9 @@ export class HandlerBacklog {
   private drop(queue: HandlerQueue, event = queue.shift()): void {
     this.release(queue, event);
     this.dropped++;
+    event.run = undefined;
     event.onDrop?.();
     if (event.group !== undefined) event.group.drop();
-    else internalsOf(this.node).reportMissed({ reason: 'overload', origin: event.origin, count: 1 });
+    else this.host.reportMissed({ reason: 'overload', origin: event.origin, count: 1 });
   }
 }

@@ -1,6 +1,6 @@
-import type { Log } from '../../runtime/base/log.js';
-import { type Clock, Coalescer } from '../../runtime/base/coalescer.js';
-import type { WarningCode } from '../../runtime/base/warning-codes.js';
+import type { Log } from './log.js';
+import { type Clock, Coalescer } from './coalescer.js';
+import type { WarningCode } from './warning-codes.js';
 
 /** Minimum time between two warnings of one kind, so that bad events cannot flood the log. */
 const INTERVAL_MS = 10_000;

@@ -1,9 +1,10 @@
-import { Fifo } from '../../../engine/index.js';
-import { runInCleanContext } from '../../../runtime/base/async-context.js';
-import type { IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
-import { WaitingLine } from '../../../runtime/messaging/waiting-line.js';
-import type { BroadcastMeta } from '../../../runtime/index.js';
-import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
+import { type BroadcastMeta, Fifo } from '../../../engine/index.js';
+import { runInCleanContext } from '../../base/async-context.js';
+import type { IncomingGroupEvent } from '../../routing/directory/own-groups.js';
+import { WaitingLine } from '../../messaging/waiting-line.js';
+import type { Meter } from '../../monitoring/statistics/meter.js';
+import type { HandlerScheduler, ReadyQueue } from '../scheduling/handler-scheduler.js';
+import { HandlerCost } from '../scheduling/time-slice.js';
 
 /** The limit if `concurrency` is not set. About 25 MB of suspended Nest handlers. */
 export const DEFAULT_CONCURRENCY = 10_000;
@@ -30,10 +31,14 @@ export interface WaitingEvent {
   readonly onDrop?: (() => void) | undefined;
   /** Set for an event of a queue group. */
   group?: IncomingGroupEvent | undefined;
+  /** The statistics of its pattern, in a queue for several patterns. */
+  readonly meter?: Meter | undefined;
 }
 
 /** Limits how many events of one pattern are handled at a time, and starts the others in order of arrival. */
-export class HandlerQueue {
+export class HandlerQueue implements ReadyQueue {
+  readonly cost = new HandlerCost();
+  debtMs = 0;
   bytes = 0;
   /** The number of waiting events. */
   length = 0;
@@ -49,24 +54,34 @@ export class HandlerQueue {
   private finished = 0;
   private finishedInLastPeriod = 0;
   private periodStart = 0;
-  private hasProgressed = false;
+  protected hasProgressed = false;
   private progressAt = 0;
   /** Arrival time of the first event that no `missed` covers. */
   private unreportedSince = Infinity;
 
-  /** @param concurrency 0 holds all events until {@link release}. */
+  /**
+   * @param concurrency 0 holds all events until {@link release}.
+   * @param scheduler undefined if the events go on to another queue, and not to their handlers.
+   */
   constructor(
     readonly name: string,
     private readonly start: (event: WaitingEvent) => void,
     private concurrency: number | undefined,
     private readonly maxWaitMs = MAX_WAIT_MS,
+    private readonly scheduler?: HandlerScheduler,
   ) {
     this.limit = concurrency ?? DEFAULT_CONCURRENCY;
   }
 
   /** Whether a new event has to wait. */
   get isBusy(): boolean {
-    return this.running >= this.limit;
+    // With a free slot, earlier events may still wait for the event loop.
+    return this.running >= this.limit || (this.length > 0 && !this.isDraining);
+  }
+
+  /** Whether `finishedPerSecond` is fit for slowing a sender. */
+  get knowsItsRate(): boolean {
+    return true;
   }
 
   /** How much of its limit is in use, 0 to 1. */
@@ -113,7 +128,7 @@ export class HandlerQueue {
     this.waiting.push(event);
     this.length++;
     this.bytes += event.bytes;
-    if (this.meter !== undefined) this.meter.backlog++;
+    this.countInMeter(event, 1);
     this.unreportedSince = Math.min(this.unreportedSince, event.since);
   }
 
@@ -154,12 +169,21 @@ export class HandlerQueue {
     return true;
   }
 
-  private drain(limit = this.limit): void {
+  startNext(): boolean {
+    this.drain(this.limit, 1);
+    return this.length > 0 && this.running < this.limit;
+  }
+
+  private drain(limit = this.limit, maxStarts = Infinity): void {
+    const { scheduler } = this;
     // A synchronous handler ends inside the loop.
     if (this.isDraining) return;
     this.isDraining = true;
     try {
-      while (this.length > 0 && this.running < limit) runInCleanContext(this.start, this.shift());
+      for (let starts = 0; starts < maxStarts && this.length > 0 && this.running < limit; starts++) {
+        if (scheduler?.isOpen === false) return scheduler.wait(this);
+        runInCleanContext(this.start, this.shift());
+      }
     } finally {
       this.isDraining = false;
     }
@@ -170,11 +194,15 @@ export class HandlerQueue {
     if (this.length === 0 && !this.isBusy) this.line.reportRoom();
   }
 
-  private uncount({ bytes }: WaitingEvent): void {
+  private countInMeter({ meter = this.meter }: WaitingEvent, change: 1 | -1): void {
+    if (meter !== undefined) meter.backlog += change;
+  }
+
+  private uncount(event: WaitingEvent): void {
     const { waiting } = this;
     this.length--;
-    this.bytes -= bytes;
-    if (this.meter !== undefined) this.meter.backlog--;
+    this.bytes -= event.bytes;
+    this.countInMeter(event, -1);
     while (waiting.length > 0 && waiting.peek()!.run === undefined) waiting.shift();
   }
 }

@@ -49,10 +49,8 @@ export class BacklogShares {
     share.queuedAt.set(queue, now);
     share.waitedAt = now;
     count(share, queue, event, 1);
-    const isMany =
-      share.waitingEvents >= BURST_EVENTS ||
-      share.waitingSegments >= BURST_SEGMENTS ||
-      backlogBytes >= this.maxBytes / 8;
+    const isBurst = share.waitingEvents >= BURST_EVENTS || share.waitingSegments >= BURST_SEGMENTS;
+    const isMany = (isBurst && queue.knowsItsRate) || backlogBytes >= this.maxBytes / 8;
     if (wasLimited || !isMany || queue.isStuck(now, STOP_SLOWING_MS)) return false;
     share.isSlowed = true;
     return true;

@@ -1,0 +1,19 @@
+import type { BacklogHost } from '../../../runtime/handlers/backlog/handler-backlog.js';
+import type { GwyhNode } from '../../../runtime/index.js';
+import { internalsOf } from '../../../runtime/node-internals.js';
+
+/** Reads the node's properties only when an event waits, because a mock may lack them. */
+export function backlogHostOf(node: GwyhNode): BacklogHost {
+  const internals = internalsOf(node);
+  return {
+    get clock() {
+      return node.clock;
+    },
+    get isClosed() {
+      return node.isClosed;
+    },
+    scheduler: internals.handlerScheduler,
+    handlersBehind: origin => internals.handlersBehind(origin),
+    reportMissed: info => internals.reportMissed(info),
+  };
+}

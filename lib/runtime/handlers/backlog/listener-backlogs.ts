@@ -1,0 +1,123 @@
+import {
+  type BroadcastEvent,
+  type BroadcastMeta,
+  type HandlerLoad,
+  type MissedInfo,
+  type NodeId,
+  put,
+} from '../../../engine/index.js';
+import type { Log } from '../../base/log.js';
+import { SERVER_OPTIONS } from '../../config/option-table.js';
+import type { ListenerList, NodeListeners } from '../../listeners/node-listeners.js';
+import type { Channels } from '../../messaging/channels/channel.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import { HandlerCost } from '../scheduling/time-slice.js';
+import { type BacklogHost, HandlerBacklog } from './handler-backlog.js';
+
+interface ListenerBacklogsHost extends Pick<BacklogHost, 'clock' | 'scheduler'> {
+  readonly listeners: NodeListeners;
+  readonly channels: Pick<Channels, 'sendsAhead' | 'deliverAhead'>;
+  readonly logger: Log;
+  handlersBehind(origin: NodeId, lane: string): void;
+  reportMissed(info: MissedInfo, lane: string): void;
+}
+
+/** The listeners of the application's broadcasts, or of one channel. */
+interface Lane {
+  readonly name: string;
+  readonly listeners: ListenerList<Uint8Array, BroadcastMeta>;
+  readonly cost: HandlerCost;
+  handled: number;
+  /** Created when an event first has to wait. */
+  backlog?: HandlerBacklog;
+}
+
+/** Passes received events to the node's listeners. Those of `onBroadcast()` yield to the event loop, as Nest's handlers do. */
+export class ListenerBacklogs {
+  private readonly lanes = new Map<string, Lane>();
+  private readonly application: Lane;
+
+  constructor(private readonly host: ListenerBacklogsHost) {
+    this.application = this.addLane(APPLICATION_LANE, host.listeners.broadcast);
+  }
+
+  deliver(lane: string, event: BroadcastEvent): void {
+    const { channels, scheduler } = this.host;
+    // Invalidations and the like must not wait for anything.
+    if (lane !== APPLICATION_LANE && channels.sendsAhead(lane)) channels.deliverAhead(lane, event);
+    else scheduler.deliver(this.receive, lane, event);
+  }
+
+  /** Undefined unless an event of the lane has had to wait. */
+  loadOf(origin: NodeId, name: string): HandlerLoad | undefined {
+    const lane = this.lanes.get(name);
+    return lane?.backlog && { ...lane.backlog.loadOf(origin), handled: lane.handled };
+  }
+
+  /** Gives each lane's waiting events so long to start, and drops the rest. Returns undefined if none has ever waited. */
+  close(timeoutMs: number): Promise<unknown> | undefined {
+    const backlogs = [...this.lanes.values()].flatMap(({ backlog }) => backlog ?? []);
+    if (backlogs.length === 0) return undefined;
+    return Promise.all(backlogs.map(backlog => backlog.waiting.settled(timeoutMs).then(() => backlog.clear())));
+  }
+
+  private readonly receive = (name: string, event: BroadcastEvent): void => {
+    const { listeners, scheduler } = this.host;
+    const isChannel = name !== APPLICATION_LANE;
+    const lane = isChannel ? (this.lanes.get(name) ?? this.addLane(name, listeners.channel(name))) : this.application;
+    const hasListeners = lane.listeners.all.length > 0;
+    const mustWait = hasListeners && scheduler.mustWait(event.origin.id, name);
+    // A server has a backlog of its own.
+    if (!isChannel) listeners.broadcastEvent.emit(event);
+    if (mustWait) this.hold(lane, event);
+    else if (hasListeners) this.start(lane, event);
+    event.release();
+  };
+
+  private start(lane: Lane, event: BroadcastEvent): void {
+    const { slice } = this.host.scheduler;
+    lane.handled++;
+    slice.beforeHandler(lane.cost);
+    lane.listeners.emit(event.payload, event);
+    slice.afterHandler();
+  }
+
+  private hold(lane: Lane, event: BroadcastEvent): void {
+    lane.backlog ??= this.createBacklog(lane.name);
+    const copy = event.copy();
+    lane.backlog.add(lane.backlog.loop, copy, copy.end, () => {
+      this.start(lane, copy);
+      copy.release();
+    });
+  }
+
+  private addLane(name: string, listeners: Lane['listeners']): Lane {
+    return put(this.lanes, name, { name, listeners, cost: new HandlerCost(), handled: 0 });
+  }
+
+  private createBacklog(lane: string): HandlerBacklog {
+    const { host } = this;
+    const backlogHost: BacklogHost = {
+      clock: host.clock,
+      scheduler: host.scheduler,
+      lane,
+      // `close()` clears it.
+      isClosed: false,
+      handlersBehind: origin => host.handlersBehind(origin, lane),
+      reportMissed: info => host.reportMissed(info, lane),
+    };
+    return new HandlerBacklog(backlogHost, SERVER_OPTIONS.maxHandlerBacklogBytes.default, host.logger);
+  }
+}
+
+/** The load of a server's backlog and of the listeners' together. */
+export function combineLoads(a: HandlerLoad | undefined, b: HandlerLoad | undefined): HandlerLoad | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  return {
+    utilization: Math.max(a.utilization, b.utilization),
+    waiting: a.waiting + b.waiting,
+    waitingSegments: a.waitingSegments + b.waitingSegments,
+    room: Math.min(a.room, b.room),
+    handled: Math.max(a.handled, b.handled),
+  };
+}

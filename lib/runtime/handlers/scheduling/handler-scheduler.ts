@@ -1,0 +1,167 @@
+import { Fifo, type NodeId, put } from '../../../engine/index.js';
+import { runInCleanContext } from '../../base/async-context.js';
+import { type SliceClock, TimeSlice } from './time-slice.js';
+
+/** What each waiting queue may use in one round, ms. One that takes longer sits out the next rounds. */
+const QUANTUM_MS = 1;
+
+/** What a start costs at least, ms. */
+const MIN_START_MS = 0.01;
+
+/** An own emit waits once so many of this node's own events wait for the event loop. */
+const MAX_OWN_WAITING = 128;
+
+/** A queue whose next handler could start, but for the event loop. */
+export interface ReadyQueue {
+  /** The time that its handlers have taken beyond their share, ms. Owned by the scheduler. */
+  debtMs: number;
+  /** Starts its next handler, if it still can. Returns whether a further one could start. */
+  startNext(): boolean;
+}
+
+/** How the scheduler and the source of messages take turns. */
+export interface MessageSource {
+  hasInput(): boolean;
+  /** Handlers that have waited are about to start. */
+  beforeHandlers(): void;
+  /** The scheduler takes messages again. */
+  afterHandlers(): void;
+}
+
+/** What one sender's messages do when their turn comes, in order of arrival. */
+class SenderQueue implements ReadyQueue {
+  debtMs = 0;
+  readonly starts = new Fifo<() => void>();
+
+  constructor(private readonly onEmpty: () => void) {}
+
+  startNext(): boolean {
+    runInCleanContext(this.starts.shift()!);
+    if (this.starts.length === 0) this.onEmpty();
+    return this.starts.length > 0;
+  }
+}
+
+/**
+ * Decides when the handlers of a node start, so that they share the event loop with the socket, timers and HTTP.
+ *
+ * - While a batch is measured, further messages stay where they are. Quick handlers never need more than that.
+ * - While handlers yield, messages are read into their backlogs, which keep each sender's order through `waitInOrder()`.
+ * - The queues that wait get equal shares of the time (deficit round robin).
+ */
+export class HandlerScheduler {
+  readonly slice: TimeSlice;
+  /** Undefined until the node runs. */
+  source: MessageSource | undefined;
+  /** Calls that wait for the measurement: a function and its two arguments each. */
+  private readonly deferred = new Fifo<unknown>();
+  private readonly senders = new Map<string, SenderQueue>();
+  private readonly ready = new Set<ReadyQueue>();
+  private isResuming = false;
+  private isCallingDeferred = false;
+
+  constructor(clock: SliceClock) {
+    this.slice = new TimeSlice(clock, {
+      hasInput: () => this.source?.hasInput() ?? false,
+      resume: () => this.resume(),
+    });
+  }
+
+  /** Whether a handler may start now. */
+  get isOpen(): boolean {
+    return this.slice.state === 'open';
+  }
+
+  /** Passes on one of several messages that have arrived together, at once unless a batch is being measured. */
+  deliver<A, B>(receive: (a: A, b: B) => void, a: A, b: B): void {
+    const { deferred } = this;
+    if (this.slice.state !== 'measuring' && deferred.length === 0) return receive(a, b);
+    deferred.push(receive);
+    deferred.push(a);
+    deferred.push(b);
+  }
+
+  /**
+   * Whether a message that has just arrived must go through `waitInOrder()`.
+   * @param lane a channel, whose messages keep an order of their own.
+   */
+  mustWait(sender: NodeId, lane = ''): boolean {
+    // The deferred messages came first, so they take their places first.
+    if (this.deferred.length > 0 && !this.isCallingDeferred) this.callDeferred(true);
+    return !this.isOpen || this.hasWaiting(sender, lane);
+  }
+
+  /** Whether earlier messages of the sender wait for the event loop. */
+  hasWaiting(sender: NodeId, lane = ''): boolean {
+    return this.senders.size > 0 && this.senders.has(sender + lane);
+  }
+
+  /** Calls `start` when a handler may start, after those of the sender's earlier messages. The caller bounds their number. */
+  waitInOrder(sender: NodeId, start: () => void, lane = ''): void {
+    const { senders } = this;
+    const key = sender + lane;
+    const queue = senders.get(key) ?? put(senders, key, new SenderQueue(() => senders.delete(key)));
+    queue.starts.push(start);
+    this.wait(queue);
+  }
+
+  /** Has `startNext()` called when it is the queue's turn. Requires that no handler may start now. */
+  wait(queue: ReadyQueue): void {
+    this.ready.add(queue);
+  }
+
+  /** Backpressure for a node's events to itself. Resolves once those that wait now have started, if they are many. */
+  whenCaughtUp(self: NodeId): Promise<void> | undefined {
+    if ((this.senders.get(self)?.starts.length ?? 0) < MAX_OWN_WAITING) return undefined;
+    return new Promise(resolve => this.waitInOrder(self, resolve));
+  }
+
+  private resume(): void {
+    // On a virtual clock, each handler is measured as soon as it returns.
+    if (this.isResuming) return;
+    if (this.deferred.length > 0 || (this.ready.size > 0 && this.isOpen)) this.startWaiting();
+    if (this.slice.state !== 'measuring') this.source?.afterHandlers();
+  }
+
+  private startWaiting(): void {
+    this.isResuming = true;
+    try {
+      this.source?.beforeHandlers();
+      this.callDeferred(false);
+      // A queue that is added again comes up again in this loop.
+      for (const queue of this.ready) {
+        if (!this.isOpen) break;
+        this.giveTurn(queue);
+      }
+    } finally {
+      this.isResuming = false;
+    }
+  }
+
+  private callDeferred(callsAll: boolean): void {
+    const { deferred, slice } = this;
+    this.isCallingDeferred = true;
+    try {
+      while (deferred.length > 0 && (callsAll || slice.state !== 'measuring')) {
+        const receive = deferred.shift() as (a: unknown, b: unknown) => void;
+        receive(deferred.shift(), deferred.shift());
+      }
+    } finally {
+      this.isCallingDeferred = false;
+    }
+  }
+
+  private giveTurn(queue: ReadyQueue): void {
+    const { slice } = this;
+    let hasMore = true;
+    queue.debtMs -= QUANTUM_MS;
+    while (hasMore && queue.debtMs < 0 && this.isOpen) {
+      const before = slice.expectedMs;
+      hasMore = queue.startNext();
+      queue.debtMs += Math.max(MIN_START_MS, slice.expectedMs - before);
+    }
+    queue.debtMs = Math.max(0, queue.debtMs);
+    this.ready.delete(queue);
+    if (hasMore) this.ready.add(queue);
+  }
+}

@@ -1,0 +1,144 @@
+import type { DatagramNetwork } from '../../network/datagram-network.js';
+
+/** Handlers yield to the event loop after this long, ms. The last batch can add to it. */
+export const SLICE_MS = 30;
+
+/** If the rest of the process has taken longer since they yielded, they get as long, up to this many ms. */
+const MAX_SLICE_MS = 1_000;
+
+/** A batch ends when its handlers are expected to take this long, ms. */
+const BATCH_MS = 10;
+
+/** It also ends after so many handlers, in case they have become slow. Fewer would cost quick handlers their speed. */
+const MAX_BATCH = 16;
+
+/** The first handler after a pause of this many ms is a batch of its own, because a burst may differ from the last. */
+const PAUSE_MS = 20;
+
+/** A handler's expected time rises at once, and falls by this factor with each quick run. */
+const DECAY = 0.8;
+
+/** From this mean time on, handlers cost far more than a wait in a backlog does, ms. */
+const SLOW_HANDLER_MS = 0.1;
+
+/** How long the calls of one handler block the event loop. Until that is known, each one is a batch of its own. */
+export class HandlerCost {
+  ms = BATCH_MS;
+}
+
+/**
+ * - `open`: a handler may start.
+ * - `measuring`: the batch is full. Its time is known once its promise callbacks have run.
+ * - `yielding`: the slice is used up, and the event loop has its turn.
+ */
+export type SliceState = 'open' | 'measuring' | 'yielding';
+
+export type SliceClock = Pick<DatagramNetwork, 'now' | 'endOfTurn' | 'afterReactions'>;
+
+interface SliceHost {
+  /** Whether the socket or the engine holds input that should be read before the next slice. */
+  hasInput(): boolean;
+  /** A measurement or a turn of the event loop has ended. */
+  resume(): void;
+}
+
+/**
+ * Measures how long handlers have kept the event loop from turning. Most of a handler runs in promise callbacks, so
+ * handlers start in batches, and each batch is timed as a whole. A virtual clock stands still, so there they never yield.
+ */
+export class TimeSlice {
+  state: SliceState = 'open';
+  /** Running totals, ms: what the started handlers were expected to take, and what the slow ones took. */
+  expectedMs = 0;
+  slowMs = 0;
+  private readonly batch: HandlerCost[] = [];
+  private batchStartedAt = 0;
+  private batchEndedAt = -Infinity;
+  /** The batch is full when `expectedMs` reaches this value. */
+  private batchLimitMs = 0;
+  private isMeasurementDue = false;
+  private sliceMs = SLICE_MS;
+  private usedMs = 0;
+  private isAwaitingTurn = false;
+  private yieldedAt = 0;
+  private turnsYielded = 0;
+
+  constructor(
+    private readonly clock: SliceClock,
+    private readonly host: SliceHost,
+  ) {}
+
+  /** Call right before a handler. */
+  beforeHandler(cost: HandlerCost): void {
+    if (this.batch.length === 0) {
+      this.batchStartedAt = this.clock.now();
+      const isAfterPause = this.batchStartedAt - this.batchEndedAt >= PAUSE_MS;
+      this.batchLimitMs = this.expectedMs + (isAfterPause ? 0 : BATCH_MS);
+    }
+    this.batch.push(cost);
+    this.expectedMs += cost.ms;
+  }
+
+  /** Call when it has returned or thrown. */
+  afterHandler(): void {
+    const { clock } = this;
+    if (clock.afterReactions === undefined) return this.measure();
+    if (!this.isMeasurementDue) clock.afterReactions(this.measure);
+    this.isMeasurementDue = true;
+    const isFull = this.expectedMs >= this.batchLimitMs || this.batch.length >= MAX_BATCH;
+    if (isFull && this.state === 'open') this.state = 'measuring';
+  }
+
+  private readonly measure = (): void => {
+    this.isMeasurementDue = false;
+    if (this.batch.length === 0) return;
+    const now = this.clock.now();
+    this.endBatch(now - this.batchStartedAt);
+    this.batchEndedAt = now;
+    // Watching the event loop takes a turn, which a few quick handlers should not pay for.
+    if (this.usedMs >= BATCH_MS && !this.isAwaitingTurn) this.awaitTurn();
+    if (this.state === 'yielding') return;
+    this.state = this.usedMs < this.sliceMs ? 'open' : 'yielding';
+    this.yieldedAt = now;
+    this.turnsYielded = 0;
+    this.host.resume();
+  };
+
+  private endBatch(ms: number): void {
+    const { batch } = this;
+    const meanMs = ms / batch.length;
+    // One handler may have taken all the time. Each then runs alone, which shows whether it was that one.
+    const blamedMs = ms < BATCH_MS ? meanMs : Math.max(meanMs, BATCH_MS);
+    while (batch.length > 0) {
+      const cost = batch.pop()!;
+      cost.ms = Math.max(blamedMs, DECAY * cost.ms);
+    }
+    this.usedMs += ms;
+    if (meanMs >= SLOW_HANDLER_MS) this.slowMs += ms;
+  }
+
+  private awaitTurn(): void {
+    this.isAwaitingTurn = true;
+    this.clock.endOfTurn(this.endTurn);
+  }
+
+  private readonly endTurn = (): void => {
+    this.isAwaitingTurn = false;
+    if (this.state !== 'yielding') return this.beginSlice(SLICE_MS);
+    // The first turn may be the rest of the one in which the handlers ran.
+    this.turnsYielded++;
+    const yieldedMs = this.clock.now() - this.yieldedAt;
+    const needsTurn = this.host.hasInput() || this.turnsYielded < 2;
+    if (needsTurn && yieldedMs < SLICE_MS) return this.awaitTurn();
+    this.state = 'open';
+    this.beginSlice(Math.min(MAX_SLICE_MS, Math.max(SLICE_MS, yieldedMs)));
+    // A longer slice holds for this turn only.
+    if (this.sliceMs > SLICE_MS) this.awaitTurn();
+    this.host.resume();
+  };
+
+  private beginSlice(ms: number): void {
+    this.sliceMs = ms;
+    this.usedMs = 0;
+  }
+}

@@ -1,0 +1,158 @@
+import { put } from '../../engine/index.js';
+import { describeValue } from '../base/errors.js';
+import type { ReadyQueue } from '../handlers/scheduling/handler-scheduler.js';
+import type { HandlerName } from '../messaging/messages.js';
+import type { Registration } from '../routing/directory/own-handlers.js';
+import type { RequestParts } from './call.js';
+import { RequestQueue, type WaitingRequest } from './request-queue.js';
+import type { ServedRequest } from './served-request.js';
+
+/** Once a request has waited this long, ms, the handlers get equal shares of the time, whichever request is oldest. */
+const FAIR_AFTER_MS = 500;
+
+/** So many requests that are given up in one overload draw a warning. */
+const WARN_AFTER_SHED = 10;
+
+/**
+ * Holds requests until their handlers can start: first behind their caller's earlier events, and then for a `concurrency`
+ * slot and for the event loop.
+ */
+export class WaitingRequests {
+  /** The requests that their callers have given up before they started. */
+  shed = 0;
+  private readonly all = new Map<ServedRequest, WaitingRequest>();
+  private readonly queues = new WeakMap<Registration, RequestQueue>();
+  /** The queues that hold requests. */
+  private readonly active = new Set<RequestQueue>();
+  /** Each queue as the scheduler sees it. */
+  private readonly turns = new WeakMap<RequestQueue, ReadyQueue>();
+  private readonly warned = new WeakSet<RequestQueue>();
+  private lastNumber = 0;
+  /** The queue whose request is being started. */
+  private starting: RequestQueue | undefined;
+
+  constructor(
+    private readonly parts: Pick<RequestParts, 'handlerScheduler' | 'scheduler' | 'settings'>,
+    private readonly start: (request: ServedRequest) => void,
+  ) {}
+
+  list(): [ServedRequest, WaitingRequest][] {
+    return [...this.all];
+  }
+
+  queueOf(registration: Registration): RequestQueue {
+    const known = this.queues.get(registration);
+    if (known !== undefined) return known;
+    const queue = new RequestQueue(registration.concurrency);
+    this.queues.set(registration, queue);
+    this.turns.set(queue, { debtMs: 0, startNext: () => this.startNext(queue) });
+    return queue;
+  }
+
+  /** Starts the request now, or when it is its turn. */
+  add(request: ServedRequest, name: HandlerName): void {
+    const { handlerScheduler, scheduler } = this.parts;
+    const queue = this.queueOf(request.registration);
+    const sender = request.from.id;
+    const isFirst = queue.oldest === undefined && queue.hasFreeSlot;
+    if (!handlerScheduler.mustWait(sender) && isFirst) return this.takeSlot(queue, request);
+    const waiting = put(this.all, request, { request, name, since: scheduler.now(), number: ++this.lastNumber });
+    request.registration.waiting?.begin();
+    if (handlerScheduler.hasWaiting(sender)) this.waitForEvents(sender, queue, waiting);
+    else this.enqueue(queue, waiting);
+  }
+
+  /** Call before a request is cancelled because its caller has given up. */
+  recordGivenUp(request: ServedRequest): void {
+    const waiting = this.all.get(request);
+    if (waiting === undefined) return;
+    const queue = this.queueOf(request.registration);
+    const now = this.parts.scheduler.now();
+    this.shed++;
+    queue.recordGivenUp(now - waiting.since, now);
+    if (queue.shed < WARN_AFTER_SHED || this.warned.has(queue)) return;
+    this.warned.add(queue);
+    this.parts.settings.logger.warn(
+      'GWYH_REQUEST_OVERLOADED',
+      `The handler of ${describeValue(request.name)} is overloaded: callers give up before their requests start. ` +
+        'It skips those, and answers the newest first. Add replicas, make the handler faster, or raise its ' +
+        '"concurrency" if it has one. Logged once per handler.',
+    );
+  }
+
+  /** Call when a request is over. */
+  remove(request: ServedRequest): void {
+    const waiting = this.all.size > 0 ? this.all.get(request) : undefined;
+    if (waiting === undefined) return;
+    this.stopWaiting(request, waiting);
+    request.registration.waiting?.end();
+  }
+
+  /** Call when the request's handler has ended, or will never start. */
+  releaseSlot(request: ServedRequest): void {
+    if (!request.holdsSlot) return;
+    request.holdsSlot = false;
+    const queue = this.queueOf(request.registration);
+    queue.running--;
+    if (queue.canStart) this.startAll(queue);
+  }
+
+  /** Separate from `add()`, where the closure would keep a cancelled request in memory. */
+  private waitForEvents(sender: string, queue: RequestQueue, waiting: WaitingRequest): void {
+    this.parts.handlerScheduler.waitInOrder(sender, () => {
+      if (waiting.request !== undefined) this.enqueue(queue, waiting);
+    });
+  }
+
+  private enqueue(queue: RequestQueue, waiting: WaitingRequest): void {
+    queue.push(waiting);
+    this.active.add(queue);
+    this.startAll(queue);
+  }
+
+  private startAll(queue: RequestQueue): void {
+    const { handlerScheduler } = this.parts;
+    // A synchronous handler releases its slot inside the loop.
+    if (this.starting === queue) return;
+    while (queue.canStart && handlerScheduler.isOpen) this.startNext(queue);
+    if (queue.canStart) handlerScheduler.wait(this.turns.get(queue)!);
+  }
+
+  /** Starts a request in this queue's turn. Returns whether the queue could start a further one. */
+  private startNext(turn: RequestQueue): boolean {
+    if (!turn.canStart) return false;
+    const now = this.parts.scheduler.now();
+    const first = this.findFirst(turn);
+    const queue = now - first.oldest!.since < FAIR_AFTER_MS ? first : turn;
+    const waiting = queue.next(now);
+    const request = waiting.request!;
+    this.stopWaiting(request, waiting);
+    const outer = this.starting;
+    this.starting = queue;
+    this.takeSlot(queue, request);
+    this.starting = outer;
+    request.registration.waiting?.end();
+    return turn.canStart;
+  }
+
+  /** The queue whose request came first, of those that could start one. */
+  private findFirst(queue: RequestQueue): RequestQueue {
+    let first = queue;
+    for (const other of this.active) if (other.canStart && other.oldest!.number < first.oldest!.number) first = other;
+    return first;
+  }
+
+  private stopWaiting(request: ServedRequest, waiting: WaitingRequest): void {
+    const queue = this.queueOf(request.registration);
+    this.all.delete(request);
+    waiting.request = undefined;
+    queue.remove(waiting);
+    if (queue.oldest === undefined) this.active.delete(queue);
+  }
+
+  private takeSlot(queue: RequestQueue, request: ServedRequest): void {
+    queue.running++;
+    request.holdsSlot = true;
+    this.start(request);
+  }
+}
