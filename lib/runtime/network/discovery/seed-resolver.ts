@@ -9,7 +9,7 @@ import { LogThrottle } from '../../base/log-throttle.js';
 const RESOLVE_MS = 5_000;
 const RESOLVE_JOINED_MS = 60_000;
 
-/** Within the first interval, a failed lookup is retried after this many ms. A join after it would be a late one. */
+/** Within the first interval, a failed or empty lookup is retried after this many ms. A later join is a late one. */
 const FIRST_RETRY_MS = 1_000;
 
 /**
@@ -120,7 +120,7 @@ export class SeedResolver {
 
   private retrySoon(): void {
     const now = this.network.now();
-    if (this.isStopped || now >= this.firstIntervalEndsAt || this.isJoined()) return;
+    if (this.isStopped || now >= this.firstIntervalEndsAt) return;
     this.cancelNext();
     this.scheduleNext(now, FIRST_RETRY_MS);
   }
@@ -146,7 +146,9 @@ export class SeedResolver {
     await (isProvider(seed) ? this.list(seed, lookup) : this.resolve(seed, lookup.signal));
     cancelWarning();
     this.unanswered.delete(name);
-    if (this.failed.has(name)) this.retrySoon();
+    // An empty list makes the node ready, although it has joined nobody.
+    const isEmpty = this.listed.get(seed)?.length === 0;
+    if (isEmpty || (this.failed.has(name) && !this.isJoined())) this.retrySoon();
     if (!isProvider(seed) && this.seeds.includes(seed)) this.reportList(seed, [seed]);
     if (!this.isStopped && (this.isLate || this.unanswered.size === 0)) this.handOver();
   }

@@ -38,6 +38,38 @@ describe('a peers function', () => {
     await network.until(Promise.all(nodes.map(node => node.close())));
   });
 
+  it('is asked again after a second if its first list is empty, so that the join is not late', async () => {
+    const network = new VirtualNetwork();
+    const missed = [];
+    const create = (port, peers) => {
+      const node = new GwyhNode({ network, logger: makeLogger(), bind: `:${port}`, peers });
+      node.on('missed', info => missed.push(info));
+      void node.start();
+      return node;
+    };
+    const nodes = [7000, 7001].map(port => create(port, ['127.0.0.1:7000']));
+    await network.run(30_000);
+    const peers = vi.fn<() => unknown>(() => ['127.0.0.1:7000']).mockReturnValueOnce([]);
+    nodes.push(create(7002, peers));
+    await network.run(1_500);
+    expect(nodes[2].members()).toHaveLength(2);
+    await network.run(3_000);
+    expect(peers).toHaveBeenCalledTimes(2);
+    await network.run(15_000);
+    expect(missed).toEqual([]);
+    await network.until(Promise.all(nodes.map(node => node.close())));
+  });
+
+  it('is asked each second only for the first 5 s, if its list stays empty', async () => {
+    const peers = vi.fn<() => unknown>(() => []);
+    const { network, warn } = await start(peers);
+    await network.run(4_500);
+    expect(peers).toHaveBeenCalledTimes(5);
+    await network.run(10_000);
+    expect(peers).toHaveBeenCalledTimes(7);
+    expect(warn).not.toHaveBeenCalled();
+  });
+
   it('replaces its previous list', async () => {
     const answers = [['a.test.:1', '10.0.0.2'], ['10.0.0.3:3'], []];
     const { network, lists } = await start(() => answers.shift());
