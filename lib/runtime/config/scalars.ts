@@ -12,7 +12,7 @@ export type OptionParser<T> = (value: unknown, source: string) => T;
 /** Factors by suffix. The first suffix is the unit of a bare number. */
 type Units = Readonly<Record<string, number>>;
 
-export const MILLISECONDS: Units = { ms: 1, s: 1_000, m: 60_000, min: 60_000, h: 3_600_000 };
+export const MILLISECONDS: Units = { ms: 1, s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /** kB and MB are left out: tools disagree on whether they are powers of 1,000 or of 1,024. */
 export const BYTES: Units = { B: 1, Ki: 2 ** 10, KiB: 2 ** 10, Mi: 2 ** 20, MiB: 2 ** 20, Gi: 2 ** 30, GiB: 2 ** 30 };

@@ -293,4 +293,9 @@ it('reads numbers and booleans as ConfigService provides them', async () => {
   vi.advanceTimersByTime(2_000);
   expect(held()).toEqual(['month', 'forever']);
   await expect(fill(a, 'k', { ttlMs: '60.000' })).rejects.toThrow('ambiguous');
+  await fill(a, 'days', { ttlMs: '30d' });
+  vi.advanceTimersByTime(29 * 86_400_000);
+  expect(a.has('days')).toBe(true);
+  vi.advanceTimersByTime(86_400_001);
+  expect(a.has('days')).toBe(false);
 });
