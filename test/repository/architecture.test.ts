@@ -306,6 +306,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/base/handler-enclosure.ts',
       'runtime/base/is-promise.ts',
       'runtime/base/mask-key.ts',
+      'runtime/base/options-providers.ts',
       'runtime/base/reserved-names.ts',
       'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
