@@ -15,7 +15,9 @@ export { GwyhCacheModule } from './nest/gwyh-cache.module.js';
 export type {
   DynamicCacheModule,
   GwyhCacheModuleAsyncOptions,
+  GwyhCacheModuleClassOptions,
   GwyhCacheModuleOptions,
+  GwyhCacheOptionsFactory,
 } from './nest/gwyh-cache.module.js';
 export { GwyhKeyvStore } from './keyv/keyv-store.js';
 export { GwyhLoadTimeoutError } from './loading/load-timeout-error.js';

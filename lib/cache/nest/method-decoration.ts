@@ -1,4 +1,6 @@
 import { GwyhError } from '../../runtime/index.js';
+import { optionsProviders } from '../../runtime/base/options-providers.js';
+import { isOptionsDependency } from './options-dependencies.js';
 import { GwyhCache } from '../api/gwyh-cache.js';
 import { isWithoutCache } from './without-cache.js';
 import { isObservable } from '../base/is-observable.js';
@@ -17,19 +19,15 @@ const CACHE = Symbol(
 /** Takes its place under `withoutCache()`. */
 const OPTIONAL_CACHE = Symbol('GwyhCache');
 
-const CACHE_DEPENDENCY = {
-  // Nest reads this when it creates an instance, so `withoutCache()` also works after the class has been defined.
-  get key(): symbol {
-    return isWithoutCache() ? OPTIONAL_CACHE : CACHE;
-  },
-  type: GwyhCache,
-};
+/** Takes its place in a class that the cache itself depends on. Such an instance looks the cache up when it is called. */
+const MODULE_REF = Symbol('ModuleRef');
 
 type Decorator = '@GwyhCached()' | '@GwyhInvalidates()';
 
 interface Injected {
   [CACHE]?: GwyhCache;
   [OPTIONAL_CACHE]?: GwyhCache;
+  [MODULE_REF]?: object;
 }
 
 export type Method = (this: object, ...args: unknown[]) => unknown;
@@ -81,8 +79,10 @@ export function decorateMethod(
   function decorated(this: Injected | undefined, ...args: unknown[]): Promise<unknown> {
     if (isWithoutCache()) return callMethod(this!, args);
     try {
-      const cache = this?.[CACHE] ?? this?.[OPTIONAL_CACHE];
-      if (cache === undefined) throw missingCacheError(label);
+      const cache = this?.[CACHE] ?? this?.[OPTIONAL_CACHE] ?? lookUpCache(this);
+      // The factory of the options may read. A write could not be invalidated yet.
+      if (cache === 'pending' && decorator === '@GwyhCached()') return callMethod(this!, args);
+      if (cache === undefined || cache === 'pending') throw missingCacheError(label);
       const call: Call = { cache, label, instance: this!, args, proceed: () => callMethod(this!, args) };
       if (isFirstCall) warnOfMisuse(call);
       isFirstCall = false;
@@ -101,16 +101,39 @@ export function decorateMethod(
     metadata.defineMetadata(key, metadata.getMetadata(key, method), decorated);
   }
   descriptor.value = decorated;
+  if (!Object.values(decoratedPrototypes).some(each => each.has(prototype))) injectCache(prototype);
   decoratedPrototypes[decorator].add(prototype);
-  addToMetadata(PROPERTY_DEPS_METADATA, CACHE_DEPENDENCY, prototype);
+}
+
+function injectCache(prototype: object): void {
+  const isLate = (): boolean => isOptionsDependency(prototype.constructor) && optionsProviders.lookup !== undefined;
+  // Nest reads these when it creates an instance: after any `withoutCache()` and `forRootAsync()`.
+  const dependency = {
+    get key(): symbol {
+      if (isLate()) return MODULE_REF;
+      return isWithoutCache() ? OPTIONAL_CACHE : CACHE;
+    },
+    get type(): unknown {
+      return isLate() ? optionsProviders.lookup!.token : GwyhCache;
+    },
+  };
+  addToMetadata(PROPERTY_DEPS_METADATA, dependency, prototype);
   addToMetadata(OPTIONAL_PROPERTY_DEPS_METADATA, OPTIONAL_CACHE, prototype);
+}
+
+function lookUpCache(instance: Injected | undefined): GwyhCache | 'pending' | undefined {
+  if (instance?.[MODULE_REF] === undefined) return undefined;
+  const cache = optionsProviders.lookup!.find(instance[MODULE_REF], GwyhCache) as GwyhCache | 'pending' | undefined;
+  if (cache !== 'pending') instance[CACHE] = cache;
+  return cache;
 }
 
 /** Gives the cache to the providers that Nest did not construct, and so did not inject: `useFactory` and `useValue`. */
 export function supplyCache(cache: GwyhCache, providers: readonly unknown[]): void {
   for (const provider of providers) {
     const isDecorated = hasDecorator(provider, '@GwyhCached()') || hasDecorator(provider, '@GwyhInvalidates()');
-    if (isDecorated) (provider as Injected)[CACHE] ??= (provider as Injected)[OPTIONAL_CACHE] ?? cache;
+    const instance = provider as Injected;
+    if (isDecorated && instance[MODULE_REF] === undefined) instance[CACHE] ??= instance[OPTIONAL_CACHE] ?? cache;
   }
 }
 

@@ -1,6 +1,8 @@
+import type { InjectionToken } from '@nestjs/common';
 import { MetadataScanner, ModuleRef, type ModulesContainer, type NestContainer } from '@nestjs/core';
 import { STATIC_CONTEXT } from '@nestjs/core/injector/constants.js';
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
+import type { Module } from '@nestjs/core/injector/module.js';
 import { PATTERN_METADATA } from '@nestjs/microservices/constants.js';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
 import { patternMethods } from './pattern-methods.js';
@@ -20,14 +22,32 @@ export function containerOf(moduleRef: ModuleRef): NestContainer {
  * hook: Nest sorts the modules once, by their distance from the root.
  */
 export function setHookOrder(moduleRef: ModuleRef, order: 'stop-first' | 'stop-last'): void {
-  const modules = [...containerOf(moduleRef).getModules().values()];
-  const own = modules.find(module => module.getProviderByKey(ModuleRef).instance === moduleRef);
+  const own = moduleOf(moduleRef);
   expectOfNest(typeof own?.distance === 'number', 'Module.distance');
   const rank = order === 'stop-first' ? -1 : Infinity;
   own.distance = rank;
   // Nest 12.8 sorts by this first, and assigns it to the global modules just before it sorts.
   if ('hooksPriority' in own)
     Object.defineProperty(own, 'hooksPriority', { configurable: true, get: () => rank, set() {} });
+}
+
+function moduleOf(moduleRef: ModuleRef): Module | undefined {
+  const modules = [...containerOf(moduleRef).getModules().values()];
+  return modules.find(module => module.getProviderByKey(ModuleRef).instance === moduleRef);
+}
+
+/** See `LateLookup.find()`. `moduleRef.get()` either ignores the imports, or also finds what other modules keep private. */
+export function findInjectable(moduleRef: ModuleRef, token: InjectionToken): object | 'pending' | undefined {
+  const own = moduleOf(moduleRef);
+  expectOfNest(own !== undefined, 'the ModuleRef of a module');
+  const visible = new Set([own, ...own.imports]);
+  for (const module of visible) {
+    const wrapper = module === own || module.exports.has(token) ? module.providers.get(token) : undefined;
+    const host = wrapper?.getInstanceByContextId(STATIC_CONTEXT);
+    if (host !== undefined) return host.isResolved ? (host.instance as object) : 'pending';
+    for (const imported of module.imports) if (module.exports.has(imported.metatype)) visible.add(imported);
+  }
+  return undefined;
 }
 
 export function providerInstances(modules: ModulesContainer): unknown[] {

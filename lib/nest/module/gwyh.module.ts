@@ -16,6 +16,7 @@ import {
   ConfigurableModuleClass,
   type GwyhModuleExtras,
   type GwyhModuleOptionsInput,
+  MODULE_OPTIONS_TOKEN,
   MODULE_SETTINGS_TOKEN,
   type ModuleSettings,
 } from '../options/gwyh.module-options.js';
@@ -36,6 +37,7 @@ import {
 } from './service-clients.js';
 import { identityOf } from '../../runtime/base/identity.js';
 import { internalsOf, logOf } from '../../runtime/node-internals.js';
+import { noteOptionsProvider } from '../../runtime/base/options-providers.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
@@ -125,7 +127,9 @@ export class GwyhModule
 
   /** Options from `useFactory` with `inject` and `imports`, or from `useClass` or `useExisting`, a {@link GwyhOptionsFactory}. */
   static override forRootAsync(options: GwyhModuleAsyncOptions): DynamicModule {
-    return withProviders(concealKeys(super.forRootAsync(options)), options.name);
+    const module = concealKeys(super.forRootAsync(options));
+    noteOptionsProvider(module, MODULE_OPTIONS_TOKEN);
+    return withProviders(module, options.name);
   }
 
   /** Provides a `GwyhServiceClient` under each name, in place of `ClientsModule.register()`. Requires {@link forRoot}. */

@@ -1,12 +1,7 @@
-import { Logger, Module } from '@nestjs/common';
+import { Inject, Injectable, Logger, Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import {
-  GwyhCache,
-  GwyhCacheModule,
-  type GwyhCacheModuleAsyncOptions,
-  GwyhKeyvStore,
-} from '../../../lib/cache/index.js';
+import { GwyhCache, GwyhCacheModule, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
 import { MemoryLogger } from '../nest/memory-logger.js';
@@ -14,7 +9,7 @@ import { MemoryLogger } from '../nest/memory-logger.js';
 @Module({ providers: [{ provide: 'LIMIT', useValue: '2' }], exports: ['LIMIT'] })
 class SettingsModule {}
 
-const compile = (options: GwyhCacheModuleAsyncOptions) =>
+const compile = options =>
   Test.createTestingModule({
     imports: [GwyhModule.forRoot({ network: new VirtualNetwork() }), GwyhCacheModule.forRootAsync(options)],
   }).compile();
@@ -31,6 +26,38 @@ it('forRootAsync() takes the options from injected providers', async () => {
   const keys = ['a', 'b', 'c'];
   for (const key of keys) await cache.wrap(key, () => key);
   expect(keys.filter(key => cache.has(key))).toEqual(['b', 'c']);
+});
+
+@Injectable()
+class CacheOptions {
+  constructor(@Inject('LIMIT') private readonly maxEntries) {}
+
+  async createGwyhCacheOptions() {
+    return { maxEntries: this.maxEntries, ttlMs: '30d' };
+  }
+}
+
+@Module({ imports: [SettingsModule], providers: [CacheOptions], exports: [CacheOptions] })
+class OptionsModule {}
+
+it.each([
+  ['useClass', { imports: [SettingsModule], useClass: CacheOptions }],
+  ['useExisting', { imports: [OptionsModule], useExisting: CacheOptions }],
+])('forRootAsync() takes the options from %s', async (_name, options) => {
+  const app = await compile(options);
+  onTestFinished(() => app.close());
+  await app.init();
+  const cache = app.get(GwyhCache);
+  const keys = ['a', 'b', 'c'];
+  for (const key of keys) await cache.wrap(key, () => key);
+  expect(keys.filter(key => cache.has(key))).toEqual(['b', 'c']);
+  expect(app.get(CacheOptions, { each: true })).toHaveLength(1);
+});
+
+it('forRootAsync() names the method that a class lacks', async () => {
+  await expect(compile({ useClass: SettingsModule })).rejects.toThrow(/"useClass".*createGwyhCacheOptions\(\)/);
+  await expect(compile({ imports: [SettingsModule], useExisting: 'LIMIT' })).rejects.toThrow('Option "useExisting"');
+  expect(() => compile({ useClass: 'CacheOptions' })).toThrow('use a class');
 });
 
 it('forRootAsync() fails the startup for an invalid option', async () => {
