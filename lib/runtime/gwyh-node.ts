@@ -288,6 +288,7 @@ export class GwyhNode {
   async requestAll(name: string, payload: Uint8Array, options: RequestAllOptions = {}): Promise<MemberResult[]> {
     const query = this.parts.queries.parse(name, payload, options);
     if (this.state === 'new') await this.starting;
+    this.parts.preambles.beforeMessage?.(options.namespace);
     return this.startedRequests().allCaller.call(query, options);
   }
 
@@ -317,6 +318,7 @@ export class GwyhNode {
   ): Promise<void> {
     // An undefined member would pass as "any".
     const query = this.parts.queries.parse(name, payload, { namespace, member: member ?? '' });
+    this.parts.preambles.beforeMessage?.(namespace);
     this.startedRequests().sendTo(member, query);
   }
 
@@ -471,6 +473,7 @@ export class GwyhNode {
     try {
       const query = this.parts.queries.parse(name, payload, options);
       const starting = this.state === 'new' ? this.starting : undefined;
+      this.parts.preambles.beforeMessage?.(options.namespace);
       if (starting === undefined && options.signal === undefined)
         return this.startedRequests().client.start(query, mode, observer);
       return deferCall(starting, options.signal, observer, inner =>
@@ -566,6 +569,7 @@ export class GwyhNode {
       this.throwIfUnsendable(payload, this.state === 'running');
       const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
       if (zones !== undefined) for (const zone of zones) this.parts.zoneSpellings.note(zone);
+      this.parts.preambles.beforeMessage?.();
       const sending = this.running!.messaging.events.emitter.emit(payload, zones, pattern, routedAs);
       if (this.parts.overriddenEvent !== undefined) this.parts.overriddenEvent.isTaken = true;
       return sending;

@@ -81,6 +81,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     reportMissed: info => mock.reportMissed?.(info),
     onPartition: () => doNothing,
     trackGaps: doNothing,
+    setBeforeMessage: doNothing,
     whenInputHandled: doNothing,
     findReplicaByKey: doNothing,
     advertisedBy: () => [],

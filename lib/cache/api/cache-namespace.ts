@@ -92,19 +92,24 @@ export function storageOf(cache: GwyhCacheNamespace): LoadingCache | undefined {
   return storage instanceof LoadingCache ? storage : undefined;
 }
 
-/**
- * Runs a method that will invalidate these keys and tags. Its reads of them call their loaders. If its result names
- * further ones, any entry may be among those.
- */
-export function runWrite(
+/** One call of a method that will invalidate some keys and tags. */
+export interface Write {
+  /** Runs the method. Its reads of those entries call their loaders, and its messages follow their invalidation. */
+  run(method: () => Promise<unknown>): Promise<unknown>;
+  /** Call just before the final invalidations. */
+  end(): void;
+}
+
+/** If the method's result names further keys or tags, any entry may be among those. */
+export function beginWrite(
   cache: GwyhCacheNamespace,
   { keys, tags, resultNamesMore }: { keys: readonly string[]; tags: readonly string[]; resultNamesMore: boolean },
-  method: () => Promise<unknown>,
-): Promise<unknown> {
-  const storage = storageOf(cache);
-  if (storage === undefined) return method();
-  if (resultNamesMore) return storage.writer.write([ALL], method);
+): Write {
+  const writer = storageOf(cache)?.writer;
+  if (writer === undefined) return { run: method => method(), end() {} };
   const invalidationsOf = (kind: 'key' | 'tag', names: readonly string[]): Invalidation[] =>
-    names.map(name => ({ kind, id: idOf(cache['path'], name) }));
-  return storage.writer.write([...invalidationsOf('key', keys), ...invalidationsOf('tag', tags)], method);
+    [...new Set(names)].map(name => ({ kind, id: idOf(cache['path'], name) }));
+  const known = [...invalidationsOf('key', keys), ...invalidationsOf('tag', tags)];
+  const early = known.length > 0 ? writer.prepareEarly(known) : undefined;
+  return { run: method => writer.write(resultNamesMore ? [ALL] : known, early, method), end: () => early?.close() };
 }

@@ -7,7 +7,7 @@ import {
   WRAP_OPTIONS,
   type WrapOptions,
 } from '../base/cache-options.js';
-import { runWrite } from '../api/cache-namespace.js';
+import { beginWrite } from '../api/cache-namespace.js';
 import { warnOfKeyvStore, warnOfPlaceholders } from './decorator-warnings.js';
 import { type Call, decorateMethod, type Method } from './method-decoration.js';
 
@@ -135,7 +135,8 @@ export function GwyhCached<Args extends unknown[] = any[]>(
 /**
  * Invalidates keys and tags on all instances after a method has ended, also if it throws: it may have written by then.
  * The method's promise waits for that, as for `invalidate()`. Within the method, a read of those keys or tags calls its
- * loader, and gets a value of its own. With `keysOf` or `tagsOf`, every read does.
+ * loader, and gets a value of its own. With `keysOf` or `tagsOf`, every read does. If the method sends a message, such
+ * as an event, its `keys` and `tags` are also invalidated ahead of that message.
  *
  * ```ts
  * @GwyhInvalidates({ keys: (id: string) => [`price:${id}`] })
@@ -162,14 +163,17 @@ export function GwyhInvalidates<Args extends unknown[] = any[]>(
     // These come first, so that nothing is written that could not be invalidated.
     let callKeys = namesOf(keys, 'keys()', call);
     let callTags = namesOf(tags, 'tags()', call);
-    const invalidate = (): Promise<unknown> =>
-      Promise.all([
+    const write = beginWrite(call.cache, { keys: callKeys, tags: callTags, resultNamesMore });
+    const invalidate = (): Promise<unknown> => {
+      write.end();
+      return Promise.all([
         ...[...new Set(callKeys)].map(key => call.cache.invalidate(key, settings)),
         ...[...new Set(callTags)].map(tag => call.cache.invalidateTag(tag, settings)),
       ]);
+    };
     let result: unknown;
     try {
-      result = await runWrite(call.cache, { keys: callKeys, tags: callTags, resultNamesMore }, call.proceed);
+      result = await write.run(call.proceed);
       if (result !== undefined && result !== null) {
         const withResult = { ...call, args: [result, ...call.args] };
         callKeys = callKeys.concat(namesOf(keysOf, 'keysOf()', withResult));

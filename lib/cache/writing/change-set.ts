@@ -25,6 +25,10 @@ export class ChangeSet {
 export class WriteChanges extends ChangeSet {
   isRunning = true;
 
+  constructor(readonly early: { beforeMessage(): void } | undefined) {
+    super();
+  }
+
   end(): void {
     this.isRunning = false;
     this.clear();

@@ -5,6 +5,7 @@ import { type Invalidation, withSeenCommit } from '../base/invalidation.js';
 import { momentOf } from '../base/moment.js';
 import type { BusClient } from '../bus/bus-client.js';
 import { WriteChanges } from './change-set.js';
+import { EarlyInvalidations } from './early-invalidations.js';
 import type { RecentInvalidations } from '../entries/recent-invalidations.js';
 import { currentScope, runInScope, runningHandler } from './scope.js';
 import { MAX_REPEATS, Transaction, type TransactionTraits } from './transaction.js';
@@ -39,10 +40,21 @@ export class Writer {
     return this.sendFollowed(invalidation, {});
   }
 
+  /** For a call of `write()`. The caller must close the result, and send these invalidations again. */
+  prepareEarly(invalidations: readonly Invalidation[]): EarlyInvalidations {
+    // Rechecks and confirmations belong to the final invalidations. The client logs a failure.
+    const send = (invalidation: Invalidation): void => void this.sendFollowed(invalidation, {}).catch(() => undefined);
+    return new EarlyInvalidations(this.node, invalidations, send);
+  }
+
   /** Runs a method that these invalidations will follow. */
-  async write(invalidations: readonly Invalidation[], method: () => Promise<unknown>): Promise<unknown> {
+  async write(
+    invalidations: readonly Invalidation[],
+    early: EarlyInvalidations | undefined,
+    method: () => Promise<unknown>,
+  ): Promise<unknown> {
     const scope = currentScope(this.node);
-    const changes = new WriteChanges();
+    const changes = new WriteChanges(early);
     for (const invalidation of invalidations) changes.add(invalidation);
     const writes = [...scope.writes.filter(write => write.isRunning), changes];
     scope.transaction?.noteWrite();

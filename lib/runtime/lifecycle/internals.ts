@@ -7,7 +7,7 @@ import type { Patterns } from '../routing/directory/interest.js';
 import type { GroupListener, GroupPattern } from '../routing/directory/own-groups.js';
 import type { GapListener } from '../preambles/gaps.js';
 import type { BroadcastOptions } from '../listeners/node-listeners.js';
-import type { GapTracking } from '../preambles/preambles.js';
+import type { BeforeMessage, GapTracking } from '../preambles/preambles.js';
 import type { JoinState } from '../members/join-state.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import type { Meters } from '../monitoring/statistics/meters.js';
@@ -113,6 +113,8 @@ export interface NodeInternals {
   onPartition(listener: (cause: string | undefined) => void): () => void;
   /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined;
+  /** Sets what runs before each event, request, reply and message of a channel, in the async context of its sender. */
+  setBeforeMessage(callback: BeforeMessage | undefined): void;
   /** See `EnginePump.whenInputHandled()`. */
   whenInputHandled(): Promise<void> | undefined;
 

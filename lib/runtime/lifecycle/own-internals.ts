@@ -9,7 +9,7 @@ import type { GroupListener, GroupPattern } from '../routing/directory/own-group
 import { channelIdOf } from '../messaging/channels/channel.js';
 import type { GapListener } from '../preambles/gaps.js';
 import type { BroadcastOptions } from '../listeners/node-listeners.js';
-import type { GapTracking } from '../preambles/preambles.js';
+import type { BeforeMessage, GapTracking } from '../preambles/preambles.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import { NO_BYTES } from '../messaging/messages.js';
 import { ACCEPTED } from '../messaging/pump/broadcast-queue.js';
@@ -85,6 +85,7 @@ export class OwnInternals implements NodeInternals {
     this.#host.throwIfUnsendable(payload);
     const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
     const { messaging, pump } = this.#host.started()!;
+    this.#parts.preambles.beforeMessage?.();
     const wait = messaging.events.services.emit(target, pattern, zones, payload);
     if (wait === undefined) return pump.whenSent('event', this.#parts.queue.accepted(payload.length));
     return target.confirm ? wait : pump.whenSent('event', ACCEPTED, wait);
@@ -170,6 +171,10 @@ export class OwnInternals implements NodeInternals {
 
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined {
     return this.#parts.preambles.trackGaps(channelIdOf(channel), listener);
+  }
+
+  setBeforeMessage(callback: BeforeMessage | undefined): void {
+    this.#parts.preambles.beforeMessage = callback;
   }
 
   whenInputHandled(): Promise<void> | undefined {

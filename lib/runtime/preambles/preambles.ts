@@ -12,6 +12,9 @@ import type { Repeat } from './sent-messages.js';
 
 const NONE: readonly Uint8Array[] = [];
 
+/** Gets the namespace of a request, or the name of a channel. */
+export type BeforeMessage = (namespace?: string) => void;
+
 /** What the listener of a channel's gaps must report. */
 export type GapTracking = Pick<Gaps, 'settleAll'>;
 
@@ -20,6 +23,8 @@ export type GapTracking = Pick<Gaps, 'settleAll'>;
  * their ids. See docs/internals/protocol/preambles.md.
  */
 export class Preambles {
+  /** May send on such a channel, ahead of the message that the calling code is about to send. */
+  beforeMessage: BeforeMessage | undefined = undefined;
   private readonly channels: AheadChannel[] = [];
   private readonly byId = new Map<string, AheadChannel>();
   private readonly overheard = new OverheardMessages();

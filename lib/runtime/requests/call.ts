@@ -9,6 +9,7 @@ import type { Waiter } from './wait-list.js';
 import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
+import type { Preambles } from '../preambles/preambles.js';
 import type { SharedServiceNames } from './shared-service-names.js';
 import { runInCleanContext } from '../base/async-context.js';
 
@@ -19,6 +20,7 @@ export interface RequestParts extends MessagingParts {
   /** Why the node may have found no cluster, and what to check. */
   explainIsolation(): string;
   readonly sharedNames: SharedServiceNames;
+  readonly preambles: Preambles;
   readonly onListenerError: (error: unknown) => void;
 }
 

@@ -137,6 +137,7 @@ export class RequestServer implements ReplySink {
   }
 
   send(request: ServedRequest, kind: number, body: Uint8Array): void {
+    this.parts.preambles.beforeMessage?.();
     if (!request.hasReplied && (kind === Kind.reply || kind === Kind.lastReply)) {
       request.hasReplied = true;
       request.registration.meter?.countRequest(request.startedAt!);

@@ -117,6 +117,7 @@ export class Channels {
     return {
       broadcast: payload => {
         if (pattern !== undefined) this.meters.emitted(pattern).countBroadcast();
+        this.preambles.beforeMessage?.(name);
         return this.broadcast(payload, zones);
       },
       onBroadcast: listener =>
