@@ -17,6 +17,8 @@ const REAL_COSTS: Costs = { turn: 0, timer: 0.05, send: 0.1, receive: 0.2, recei
 /** So that a rate which is cheap to simulate keeps a core half busy. */
 const RAISED_COSTS: Costs = { turn: 0.5, timer: 0, send: 0.2, receive: 0.2, receivedByte: 0 };
 
+const NO_COSTS: Costs = { turn: 0, timer: 0, send: 0, receive: 0, receivedByte: 0 };
+
 /** Decides when the process of each host runs. */
 export interface Cpu {
   readonly costs: Costs;
@@ -26,6 +28,20 @@ export interface Cpu {
   requestTurn(host: number, turn: () => void): void;
   /** Accounts for work of this many ms, which the process has to finish before its next turn. */
   charge(host: number, ms: number): void;
+}
+
+/** A core for each process, on which only what it passes to `EventLoop.compute()` takes time. */
+export class DedicatedCpu implements Cpu {
+  readonly costs = NO_COSTS;
+
+  constructor(private readonly network: VirtualNetwork) {}
+
+  requestTurn(_host: number, turn: () => void): void {
+    this.network.schedule(this.network.now(), turn);
+  }
+
+  /** The event loop itself waits for the end of its work. */
+  charge(): void {}
 }
 
 /** About what Linux gives a process while others wait. */

@@ -17,7 +17,10 @@ export class EventLoop {
   private readonly timers = new Set<Callback>();
   private readonly reads: Callback[] = [];
   private readonly immediates: Callback[] = [];
+  /** What the process has done to its socket ahead of the network's clock, oldest first. */
+  private readonly output: Callback[] = [];
   private isAwake = false;
+  private computesUntil = -Infinity;
 
   constructor(
     private readonly virtual: VirtualNetwork,
@@ -25,8 +28,8 @@ export class EventLoop {
     private readonly host: number,
   ) {
     this.network = {
-      now: () => virtual.now(),
-      wallClock: () => virtual.wallClock(),
+      now: () => this.now,
+      wallClock: () => virtual.wallClock() + (this.now - virtual.now()),
       resolve: name => virtual.resolve(name),
       random: virtual.random,
       bind: this.bind,
@@ -38,6 +41,32 @@ export class EventLoop {
   /** Runs application code in the next turn, like the handler of an HTTP request. */
   run(callback: Callback): void {
     this.enqueue(this.reads, callback);
+  }
+
+  /**
+   * Blocks the process for this many ms of CPU time, like a handler that computes. Its own clock advances at once. Its
+   * timers, reads, immediates and further sends wait until the network's clock has caught up.
+   */
+  compute(ms: number): void {
+    this.computesUntil = this.now + ms;
+    this.cpu.charge(this.host, ms);
+  }
+
+  private get now(): number {
+    return Math.max(this.virtual.now(), this.computesUntil);
+  }
+
+  private get isComputing(): boolean {
+    return this.computesUntil > this.virtual.now();
+  }
+
+  private get isOutputDelayed(): boolean {
+    return this.isComputing || this.output.length > 0;
+  }
+
+  private delayOutput(action: Callback): void {
+    this.output.push(action);
+    this.virtual.schedule(this.now, () => this.output.shift()!());
   }
 
   private readonly bind: DatagramNetwork['bind'] = async (local, onDatagram) => {
@@ -53,8 +82,13 @@ export class EventLoop {
       ...socket,
       send: (to, datagram) => {
         this.cpu.charge(this.host, costs.send);
-        socket.send(to, datagram);
+        if (!this.isOutputDelayed) return socket.send(to, datagram);
+        // The node may reuse the memory of a datagram that it has sent.
+        const copy = Uint8Array.from(datagram);
+        this.delayOutput(() => socket.send(to, copy));
       },
+      close: () =>
+        this.isOutputDelayed ? new Promise(resolve => this.delayOutput(() => resolve(socket.close()))) : socket.close(),
     };
   };
 
@@ -84,16 +118,32 @@ export class EventLoop {
 
   private beginTurn(): void {
     this.cpu.charge(this.host, this.cpu.costs.turn + this.cpu.costs.timer * this.timers.size);
-    for (const timer of this.timers) {
-      this.timers.delete(timer);
-      timer();
+    this.runEach(this.takeInput(), () =>
+      this.virtual.endOfTurn(() => this.runEach(this.takeImmediates(), () => this.endTurn())),
+    );
+  }
+
+  private *takeInput(): Iterator<Callback> {
+    // A timer that becomes due while another computes waits for the next turn.
+    for (const timer of Array.from(this.timers)) if (this.timers.delete(timer)) yield timer;
+    yield* this.reads.splice(0, this.cpu.readsPerTurn ?? DATAGRAMS_PER_TURN);
+  }
+
+  private *takeImmediates(): Iterator<Callback> {
+    yield* this.immediates.splice(0);
+  }
+
+  /** Pauses whenever the process computes. */
+  private runEach(callbacks: Iterator<Callback>, onDone: Callback): void {
+    while (!this.isComputing) {
+      const next = callbacks.next();
+      if (next.done) return onDone();
+      next.value();
     }
-    for (const read of this.reads.splice(0, this.cpu.readsPerTurn ?? DATAGRAMS_PER_TURN)) read();
-    this.virtual.endOfTurn(() => this.endTurn());
+    this.virtual.schedule(this.computesUntil, () => this.runEach(callbacks, onDone));
   }
 
   private endTurn(): void {
-    for (const immediate of this.immediates.splice(0)) immediate();
     this.isAwake = false;
     if (this.timers.size + this.reads.length + this.immediates.length > 0) this.wake();
   }

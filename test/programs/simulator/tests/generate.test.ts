@@ -62,6 +62,11 @@ describe('drawPlan()', () => {
       plan => plan.longTurns?.turnMs >= 500 && plan.cache && hasHealthyNetwork(plan),
     ],
     ['a replica that is added in a shortage', ({ shortage }) => shortage?.addsAtMs && !shortage.newServiceMs],
+    [
+      'handlers that compute for longer than the promised 15 s',
+      ({ calls, handlers }) => calls.kinds.includes('plain') && calls.count * handlers.computeMs > 15_000,
+    ],
+    ['handlers that compute beside a cache', ({ handlers, cache }) => handlers.computeMs && cache],
     ['a kill in a shortage', ({ shortage }) => shortage?.killsAtMs],
     ['a new service in a shortage', ({ shortage }) => shortage?.newServiceMs],
   ])('draws %s within 200 plans', (_, matches) => {

@@ -3,7 +3,7 @@ import { VirtualNetwork } from '../../../../lib/testing/index.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { Bottleneck } from '../compare/scenarios/bottleneck.js';
 import { Links, THREE_REGIONS } from '../compare/scenarios/links.js';
-import { SharedCpu, ThrottledCpu } from '../nodes/cpu.js';
+import { DedicatedCpu, SharedCpu, ThrottledCpu } from '../nodes/cpu.js';
 import { EventLoop } from '../nodes/event-loop.js';
 
 /** 1,000 bytes with its headers, which take 10 ms at 100 kB/s. */
@@ -114,5 +114,65 @@ describe('EventLoop', () => {
     cancel();
     virtual.advance(100);
     expect(log).toEqual([]);
+  });
+
+  /** A process with a core of its own. The log has the network's time of each step, and of each datagram that it sends. */
+  async function startProcess(onRead = _loop => {}) {
+    const virtual = new VirtualNetwork({ conditions: { latencyMs: 0 } });
+    const loop = new EventLoop(virtual, new DedicatedCpu(virtual), 0);
+    const log = [];
+    const record = step => void log.push(`${step} at ${virtual.now()}`);
+    const socket = await loop.network.bind(ADDRESS, () => {
+      record('read');
+      onRead(loop);
+    });
+    await virtual.bind(SENDER, (_from, datagram) => record(`datagram ${datagram[0]}`));
+    return { virtual, loop, network: loop.network, socket, log, record };
+  }
+
+  it('advances only its own clocks while it computes', async () => {
+    const { virtual, loop, network } = await startProcess();
+    loop.compute(30);
+    loop.compute(20);
+    expect([virtual.now(), network.now(), network.wallClock() - virtual.wallClock()]).toEqual([0, 50, 50]);
+    virtual.advance(70);
+    expect(network.now()).toBe(70);
+  });
+
+  it('lets reads, immediates and timers wait for a handler that computes', async () => {
+    const { virtual, network, log, record } = await startProcess(loop => {
+      loop.compute(50);
+      loop.network.endOfTurn(() => record('immediate'));
+    });
+    network.schedule(10, () => record('timer'));
+    for (let i = 0; i < 2; i++) virtual.send(SENDER, ADDRESS, new Uint8Array(1));
+    virtual.advance(200);
+    expect(log).toEqual(['read at 0', 'read at 50', 'immediate at 100', 'immediate at 100', 'timer at 100']);
+  });
+
+  it('sends each datagram at its own time, and closes its socket after the last', async () => {
+    const { virtual, loop, socket, log } = await startProcess();
+    const datagram = new Uint8Array(1);
+    for (const ms of [20, 0, 30]) {
+      loop.compute(ms);
+      datagram[0]++;
+      socket.send(SENDER, datagram);
+    }
+    const closed = socket.close();
+    virtual.advance(100);
+    await closed;
+    expect(log).toEqual(['datagram 1 at 20', 'datagram 2 at 20', 'datagram 3 at 50']);
+  });
+
+  it('takes twice as long to compute on a core that it shares with a busy process', () => {
+    const virtual = new VirtualNetwork();
+    const cpu = new SharedCpu(virtual);
+    const loop = new EventLoop(virtual, cpu, 0);
+    let continuedAt;
+    cpu.charge(1, 1_000);
+    loop.compute(60);
+    loop.run(() => (continuedAt = virtual.now()));
+    virtual.advance(200);
+    expect(continuedAt).toBeCloseTo(120, -1);
   });
 });

@@ -36,11 +36,18 @@ const MAX_BUSY_BYTES = 1_000_000;
 const MAX_BUSY_INSTANCES = 16;
 /** Seeds a second set of dice, whose rolls leave the base plan alone. It exceeds every scenario's number. */
 const SECOND_SEED = 2_000_240_000;
+/** Seeds the dice for the handlers' CPU time. */
+const THIRD_SEED = 3_000_001_000;
+/** The CPU time of one instance's handlers in all. It exceeds the promised 15 s, but not the timeout of a request. */
+const MAX_COMPUTE_MS = 25_000;
 
 /** The number and the list of releases decide the plan. Even numbers get a healthy network. */
 export function drawPlan(number: number): Plan {
-  const plan = drawBasePlan(number);
-  const dice = new Dice(SECOND_SEED + number).fork();
+  const plan = withDisturbances(new Dice(SECOND_SEED + number).fork(), drawBasePlan(number));
+  return withBusyHandlers(new Dice(THIRD_SEED + number).fork(), plan);
+}
+
+function withDisturbances(dice: Dice, plan: Plan): Plan {
   const { shortage } = plan;
   if (shortage === undefined) return withLongTurns(plan, drawLongTurns(dice, plan));
   if (dice.chance(0.25)) return withNewService(dice, plan, shortage);
@@ -146,16 +153,29 @@ function withLongTurns(plan: Plan, longTurns: LongTurnsPlan | undefined): Plan {
 }
 
 function drawLongTurns(dice: Dice, plan: Plan): LongTurnsPlan | undefined {
-  const { cluster, calls, cache } = plan;
-  const instances = cluster.emitters + cluster.listeners + cluster.bystanders;
-  if (instances > MAX_BUSY_INSTANCES || calls.count * meanOf(calls.sizes) > MAX_BUSY_BYTES) return undefined;
-  if (!dice.chance(cache && hasHealthyNetwork(plan) ? 0.7 : 0.1)) return undefined;
+  if (!isSmall(plan)) return undefined;
+  if (!dice.chance(plan.cache && hasHealthyNetwork(plan) ? 0.7 : 0.1)) return undefined;
   const forMs = dice.between(10_000, 20_000);
   const atMs = dice.between(500, 2_000);
   const turnMs = dice.between(200, 1_000);
   // A turn reads 32 datagrams. With more writes than that, every build falls behind.
   const writesPerTurn = dice.between(18, 25);
   return { atMs, forMs, turnMs, writes: Math.round((writesPerTurn * forMs) / turnMs) };
+}
+
+function withBusyHandlers(dice: Dice, plan: Plan): Plan {
+  const { calls, handlers, shortage, longTurns } = plan;
+  const handledKinds = calls.kinds.filter(kind => kind !== 'cache');
+  if (shortage || longTurns || handledKinds.length === 0 || !isSmall(plan) || !dice.chance(0.25)) return plan;
+  const handledCalls = (calls.count * handledKinds.length) / calls.kinds.length;
+  const computeMs = Math.min(dice.between(50, 500), Math.floor(MAX_COMPUTE_MS / handledCalls));
+  return { ...plan, handlers: { ...handlers, computeMs } };
+}
+
+/** Whether a run stays cheap although an instance reads its socket rarely. */
+function isSmall({ cluster, calls }: Plan): boolean {
+  const instances = cluster.emitters + cluster.listeners + cluster.bystanders;
+  return instances <= MAX_BUSY_INSTANCES && calls.count * meanOf(calls.sizes) <= MAX_BUSY_BYTES;
 }
 
 function withHealthyNetwork(plan: Plan): Plan {

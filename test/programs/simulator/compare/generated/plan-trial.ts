@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { runInVirtualTime } from '../../nodes/clock.js';
 import { Cluster } from '../../nodes/cluster.js';
-import { QuotaCpu } from '../../nodes/cpu.js';
+import { DedicatedCpu, QuotaCpu } from '../../nodes/cpu.js';
 import type { Library } from '../../nodes/library.js';
 import { drain } from '../../nodes/workload.js';
 import type { Column, Figures } from '../figures.js';
@@ -65,6 +65,8 @@ export class PlanTrial {
     if (shortage) {
       const quotaOf = (host: number): number => shortage.quotaOf(host);
       cluster.cpu = new QuotaCpu(cluster.network, this.dice.fork(), quotaOf, plan.shortage?.readsPerTurn);
+    } else if (plan.handlers.computeMs) {
+      cluster.cpu = new DedicatedCpu(cluster.network);
     }
     this.shortage = shortage;
     this.busyListener = plan.longTurns && new BusyListener(cluster, plan, plan.longTurns, this.dice.fork());

@@ -81,6 +81,8 @@ export interface HandlersPlan {
   readonly jobMs: number;
   readonly requestMs: number;
   readonly concurrency?: number;
+  /** How long each handler of an event, a job or a request first blocks its event loop. It excludes `longTurns`. */
+  readonly computeMs?: number;
 }
 
 export interface LimitPlan {

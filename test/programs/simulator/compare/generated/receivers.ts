@@ -46,7 +46,7 @@ export class Receivers {
     const all = parts.flatMap((part): Handler[] => [
       { pattern: `plain.${part}`, handle: (data, instance) => this.handleEvent(data, instance) },
       { pattern: `group.${part}`, queue: 'billing', handle: (data, instance) => this.handleJob(data, instance) },
-      { pattern: `request.${part}`, isRequest: true, handle: data => this.handleRequest(data) },
+      { pattern: `request.${part}`, isRequest: true, handle: (data, instance) => this.handleRequest(data, instance) },
     ]);
     return all.filter(({ pattern }) => kinds.some(kind => pattern.startsWith(kind)));
   }
@@ -66,12 +66,13 @@ export class Receivers {
     const scope = concurrency === undefined ? 'events' : pattern;
     this.starts.count(`event ${id} at ${listener.host}`);
     this.starts.checkOrder(`${scope} from ${senderHost} at ${listener.host}`, sequence);
-    if (this.isSlow(listener)) {
-      this.deliveries.slow.recordArrival(slowId!, listener);
-      await this.cluster.sleep(slowMs);
-    } else {
-      this.deliveries.prompt.recordArrival(id, listener);
-    }
+    const isSlow = this.isSlow(listener);
+    const { slow, prompt } = this.deliveries;
+    this.atOwnTime(listener, () =>
+      isSlow ? slow.recordArrival(slowId!, listener) : prompt.recordArrival(id, listener),
+    );
+    this.compute(listener);
+    if (isSlow) await this.cluster.sleep(slowMs);
     if (failingRuns > 0) throw new Error('The event failed.');
   }
 
@@ -88,27 +89,48 @@ export class Receivers {
     if (isOrdered) this.starts.checkOrder(`key ${key} from ${senderHost}`, sequence);
     if (keepsServiceOrder(this.plan)) this.starts.checkOrder(`events from ${senderHost} at ${worker.host}`, sequence);
 
+    this.compute(worker);
     await this.cluster.sleep(this.plan.handlers.jobMs);
-    if (run >= neededRuns && !worker.hasCrashed && !worker.hasExited) this.deliveries.jobs.recordArrival(id, ANY);
+    this.atOwnTime(worker, () => {
+      if (run >= neededRuns && !worker.hasCrashed && !worker.hasExited) this.deliveries.jobs.recordArrival(id, ANY);
+    });
     if (run <= failingRuns) throw new Error('The job failed.');
   }
 
-  private async handleRequest({ id }: Payload): Promise<number> {
+  private async handleRequest({ id }: Payload, server: Instance): Promise<number> {
     this.starts.count(`request ${id}`);
+    this.compute(server);
     await this.cluster.sleep(this.plan.handlers.requestMs);
     return id;
   }
 
+  private compute({ eventLoop }: Instance): void {
+    const { computeMs } = this.plan.handlers;
+    if (computeMs) eventLoop!.compute(computeMs);
+  }
+
+  /** An instance that computes is ahead of the cluster's clock. Without this wait, handlers in a row would seem to take no time. */
+  private atOwnTime({ eventLoop }: Instance, record: () => void): void {
+    const { network, now } = this.cluster;
+    const at = eventLoop?.network.now() ?? now;
+    if (at > now) network.schedule(at, record);
+    else record();
+  }
+
   /** A job with `attempts` runs again if its worker falls silent. */
   private mayLoseWorkers(): boolean {
-    return !hasHealthyNetwork(this.plan) || this.cluster.instances.some(each => each.hasCrashed);
+    return mayFallSilent(this.plan) || this.cluster.instances.some(each => each.hasCrashed);
   }
+}
+
+function mayFallSilent(plan: Plan): boolean {
+  return !hasHealthyNetwork(plan) || plan.handlers.computeMs !== undefined;
 }
 
 /** Jobs for one service start in order with its plain events, unless something makes them wait or move. */
 function keepsServiceOrder(plan: Plan): boolean {
   const { calls, handlers, failures, deploy } = plan;
   const mayWait = calls.keys > 0 || handlers.concurrency !== undefined || failures !== undefined;
-  const mayMove = deploy !== undefined || !hasHealthyNetwork(plan);
+  const mayMove = deploy !== undefined || mayFallSilent(plan);
   return calls.confirms === true && !mayWait && !mayMove;
 }
