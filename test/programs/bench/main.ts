@@ -10,6 +10,8 @@ import { ROWS } from './faults/rows.js';
 import { fleet, FLEET_DEFAULTS } from './fleet/fleet.js';
 import { guard } from './guard/guard.js';
 import { invalidation } from './invalidation/invalidation.js';
+import { overload } from './overload/overload.js';
+import { PEAK_SECONDS } from './overload/workload.js';
 import { requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
@@ -32,6 +34,7 @@ const BENCHES = {
   zones,
   requests,
   faults,
+  overload,
   websockets,
   guard,
 } as unknown as Record<string, Bench>;
@@ -63,13 +66,15 @@ Options:
   --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
   --transports <name>   services: gwyh or nats (default: both)
   --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
+                        overload: as for faults
                         shop, invalidation, fleet: as for services, with one warm-up for all runs
   --warm-up <seconds>   services, invalidation: the load before the measurement (default: ${DEFAULTS.warmUpSeconds})
                         shop: the same, at full speed (default: ${SHOP_DEFAULTS.warmUpSeconds})
                         fleet: the same, at the low rate (default: ${FLEET_DEFAULTS.warmUpSeconds})
   --seconds <seconds>   services, invalidation: the measurement (default: ${DEFAULTS.seconds})
                         faults: the length of a listener's fault (default: ${FAULT_SECONDS})
-  --verbose             services, faults: print the applications' warnings
+                        overload: the length of a peak (default: ${PEAK_SECONDS})
+  --verbose             services, faults, overload: print the applications' warnings
   --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
                         fleet: the numbers of replicas (default: ${FLEET_DEFAULTS.sizes.join(',')})
   --clients <n>         websockets: clients per server (default: 1)

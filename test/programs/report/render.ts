@@ -1,4 +1,6 @@
+import type { OverloadResult } from '../bench/overload/result.js';
 import { headline } from './benchmarks/headline.js';
+import { overloadPlot, PLOT_FILE } from './benchmarks/overload-plot.js';
 import { benchmarksPage } from './benchmarks/page.js';
 import { maintainersPage } from './maintainers-page.js';
 import { withMarkedSection } from './marked-section.js';
@@ -7,8 +9,10 @@ import { simulationPage } from './simulation/page.js';
 
 /** The generated files by path. */
 export function render(saved: SavedRuns, readme: string): Record<string, string> {
+  const overloads = saved.read<OverloadResult>('overload');
   return {
     'docs/performance/benchmarks.md': benchmarksPage(saved),
+    ...(overloads.length > 0 && { [`docs/performance/${PLOT_FILE}`]: overloadPlot(overloads) }),
     'docs/performance/simulation.md': simulationPage(saved),
     'docs/internals/figures.md': maintainersPage(saved),
     'README.md': withMarkedSection(readme, 'benchmarks', headline(saved)),

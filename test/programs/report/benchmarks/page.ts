@@ -6,6 +6,7 @@ import { eventFaults, requestFaults } from './faults.js';
 import { fleet } from './fleet.js';
 import { invalidation } from './invalidation.js';
 import { keys } from './keys.js';
+import { overload } from './overload.js';
 import { requests } from './requests.js';
 import type { Section } from './section.js';
 import { services } from './services.js';
@@ -23,6 +24,7 @@ const SECTIONS: readonly Section<unknown>[] = [
   eventFaults,
   requests,
   requestFaults,
+  overload,
   websockets,
   zones,
   bottleneck,

@@ -128,6 +128,23 @@ describe('the performance pages', () => {
     expect(page).not.toContain('## Requests with a faulty replica');
   });
 
+  it('show and plot an overload once it is measured, with the runs that did not recover', () => {
+    const runs = [2, undefined, 1].map(recoverySeconds => ({
+      gwyh: { answersPerSecond: 75, recoverySeconds },
+      nats: { answersPerSecond: 0 },
+    }));
+    const overload = [JSON.stringify({ environment: {}, rows: [{ name: '5x', load: 5, runs }] })];
+    const { page } = renderRuns({ overload });
+    expect(page).toContain('| 5 | 750 | 75 | 0 | 2 (1 to over 15) | over 15 |');
+    expect(page).toContain('](overload.svg)');
+
+    const plotPath = 'docs/performance/overload.svg';
+    const plot = renderRuns({ overload }, plotPath).page;
+    expect(plot).toContain('<g class="gwyh"><polyline points="396,164"/>');
+    expect(plot).toContain('<g class="nats"><polyline points="396,256"/>');
+    expect(renderRuns({}, plotPath).page).toBeUndefined();
+  });
+
   it('name every release and commit, and warn of quick runs', () => {
     const { page } = renderBare(
       bareRun({ gwyh: {} }),
