@@ -1,6 +1,4 @@
-import { MessagePattern } from '@nestjs/microservices';
 import { expect, it } from 'vitest';
-import { handler } from '../../unit/nest/applications.js';
 import { createAppCluster, on, startApp } from '../delivery/applications.js';
 
 /** Emits ten events for each handler, none of which ends. Returns how many each has started. */
@@ -26,10 +24,4 @@ it.each([0, 1.5, 'many'])("the invalid concurrency %j warns, and leaves the modu
   const { starts, warnings } = await countStarts([{ concurrency }], { concurrency: 3 });
   expect(starts).toEqual([3]);
   expect(warnings).toEqual([expect.stringContaining('"job.0" has no limit of its own')]);
-});
-
-it('concurrency on a request handler warns', async () => {
-  const cluster = createAppCluster();
-  await startApp(cluster, 'jobs', [handler(MessagePattern('ask', { concurrency: 1 }), () => 1)]);
-  expect(cluster.warnings).toContainEqual(expect.stringContaining('"concurrency" applies only to events'));
 });

@@ -1,6 +1,8 @@
 import { runInNewContext } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
+import { ListenerBacklogs } from '../../../../lib/runtime/handlers/backlog/listener-backlogs.js';
+import { HandlerScheduler } from '../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
 import type { BroadcastMeta, LostMessage, MemberInfo } from '../../../../lib/runtime/index.js';
 import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 
@@ -40,6 +42,11 @@ const fail = () => {
 
 const broadcast = () => new BroadcastEvent(ORIGIN, 7, 2, 'b', Uint8Array.of(1, 2, 3, 4), 1, 3);
 
+function deliver(event) {
+  const scheduler = new HandlerScheduler({ now: () => 0 });
+  new ListenerBacklogs({ listeners, scheduler }).deliver('', event);
+}
+
 const hear = (what: string) => () => void heard.push(what);
 
 describe('listeners', () => {
@@ -51,7 +58,7 @@ describe('listeners', () => {
     listeners.member('down').add(hear('down'));
     listeners.readiness.add(hear('ready'));
     listeners.messageLost.add(hear('lost'));
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     listeners.member('up').emit(MEMBER);
     listeners.readiness.emit(true);
     listeners.messageLost.emit(LOST);
@@ -67,7 +74,7 @@ describe('listeners', () => {
       listeners.messageLost.add(hear('lost')),
     ];
     for (const off of [...takeOff, ...takeOff]) off();
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     listeners.member('up').emit(MEMBER);
     listeners.readiness.emit(true);
     listeners.messageLost.emit(LOST);
@@ -83,7 +90,7 @@ describe('listeners', () => {
     listeners.member('up').add(hear('up'));
     listeners.readiness.add(fail);
     listeners.readiness.add(hear('ready'));
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     listeners.member('up').emit(MEMBER);
     listeners.readiness.emit(false);
     expect(heard).toEqual(['broadcast', 'up', 'ready']);
@@ -96,7 +103,7 @@ describe('listeners', () => {
       throw Object.create(null) as Error;
     });
     listeners.broadcastEvent.add(hear('second'));
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     expect([heard, errors.length]).toEqual([['second'], 1]);
   });
 
@@ -136,7 +143,7 @@ describe('listeners', () => {
     listeners.broadcast.add(takeOthersOff);
     listeners.readiness.add(takeOthersOff);
     takeOff.push(listeners.broadcast.add(hear('broadcast')), listeners.readiness.add(hear('ready')));
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     listeners.readiness.emit(true);
     expect(heard).toEqual([]);
   });
@@ -147,7 +154,7 @@ describe('listeners', () => {
     listeners.member('left').add(hear('left'));
     listeners.readiness.add(hear('ready'));
     listeners.clear();
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     listeners.member('left').emit(MEMBER);
     listeners.readiness.emit(true);
     expect(heard).toEqual([]);
@@ -160,7 +167,7 @@ describe('a broadcast', () => {
     listeners.broadcast.add((payload, { origin, sequence, hops, receivedFrom }) =>
       told.push([...payload], { origin, sequence, hops, receivedFrom }),
     );
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     expect(told).toEqual([[2, 3], { origin: ORIGIN, sequence: 7, hops: 2, receivedFrom: 'b' }]);
   });
 
@@ -168,7 +175,7 @@ describe('a broadcast', () => {
     const kept: BroadcastMeta[] = [];
     listeners.broadcast.add((_payload, meta) => void kept.push(meta));
     const event = broadcast();
-    listeners.emitBroadcast(event);
+    deliver(event);
     expect([event.bytes.length, event.payload.length]).toEqual([0, 0]);
     expect(Object.keys(kept[0]!)).toEqual(['origin', 'sequence', 'hops', 'receivedFrom']);
   });
@@ -176,7 +183,7 @@ describe('a broadcast', () => {
   it('leaves the payloads alone that were told', () => {
     const payloads: Uint8Array[] = [];
     listeners.broadcast.add(payload => void payloads.push(payload));
-    listeners.emitBroadcast(broadcast());
+    deliver(broadcast());
     expect(payloads).toEqual([Uint8Array.of(2, 3)]);
   });
 });
@@ -188,7 +195,7 @@ it('listeners that are async functions may throw, too', async () => {
   listeners.member('up').add(failLater);
   listeners.messageLost.add(failLater);
   listeners.readiness.add(failLater);
-  listeners.emitBroadcast(new BroadcastEvent(ORIGIN, 1, 1, 'b', Uint8Array.of(1), 0, 1));
+  deliver(new BroadcastEvent(ORIGIN, 1, 1, 'b', Uint8Array.of(1), 0, 1));
   listeners.member('up').emit(MEMBER);
   listeners.messageLost.emit(LOST);
   listeners.readiness.emit(true);

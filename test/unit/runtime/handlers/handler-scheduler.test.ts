@@ -1,0 +1,110 @@
+// On a real event loop, a handler's time is known only after its promise callbacks. Simulated nodes have none.
+import { beforeEach, expect, it } from 'vitest';
+import { HandlerScheduler } from '../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
+import { HandlerCost } from '../../../../lib/runtime/handlers/scheduling/time-slice.js';
+
+let now, reactions, turns, scheduler, started, parked, owedMs;
+
+beforeEach(() => {
+  [now, owedMs, reactions, turns, started, parked] = [0, 0, [], [], [], []];
+  scheduler = new HandlerScheduler({
+    now: () => now,
+    afterReactions: callback => reactions.push(callback),
+    endOfTurn: callback => turns.push(callback),
+  });
+});
+
+function start({ id, cost, ms }) {
+  scheduler.slice.beforeHandler(cost);
+  started.push(id);
+  owedMs += ms;
+  scheduler.slice.afterHandler();
+}
+
+function receive(message) {
+  if (!scheduler.mustWait('a')) return start(message);
+  parked.push(message.id);
+  scheduler.waitInOrder('a', () => start(message));
+}
+
+function deliver(count, cost, ms) {
+  const first = new Set([...started, ...parked]).size;
+  for (let i = 0; i < count; i++) scheduler.deliver(receive, { id: first + i, cost, ms });
+}
+
+/** Runs the promise callbacks, in which the handlers take their time. Returns the number of batches. */
+function react() {
+  let batches = 0;
+  for (; reactions.length > 0; batches++) {
+    now += owedMs;
+    owedMs = 0;
+    reactions.shift()();
+  }
+  return batches;
+}
+
+function turn() {
+  for (const callback of turns.splice(0)) callback();
+  react();
+}
+
+const upTo = count => Array.from({ length: count }, (_, i) => i);
+
+it('a lone handler starts at once, and asks for no turn', () => {
+  deliver(1, new HandlerCost(), 1);
+  expect(started).toEqual([0]);
+  react();
+  expect(turns).toEqual([]);
+});
+
+it('quick handlers start in large batches, and never enter a backlog', () => {
+  deliver(2_000, new HandlerCost(), 0.003);
+  expect(react()).toBeLessThan(140);
+  expect([started, parked]).toEqual([upTo(2_000), []]);
+});
+
+it('slow handlers yield for two turns after 30 ms', () => {
+  deliver(10, new HandlerCost(), 10);
+  react();
+  expect([started.length, parked.length]).toEqual([3, 7]);
+  turn();
+  expect(started).toHaveLength(3);
+  turn();
+  expect(started).toEqual(upTo(6));
+});
+
+it('they yield for longer while input is unread', () => {
+  let unreadTurns = 4;
+  scheduler.source = { hasInput: () => unreadTurns-- > 0, beforeHandlers() {}, afterHandlers() {} };
+  deliver(10, new HandlerCost(), 10);
+  react();
+  for (const _ of upTo(4)) turn();
+  expect(started).toHaveLength(3);
+  turn();
+  expect(started).toHaveLength(6);
+});
+
+it.each([
+  ['of another pattern', { isSame: false, pauseMs: 0, starts: 1 }],
+  ['after a pause', { isSame: true, pauseMs: 20, starts: 1 }],
+  ['in the middle of a burst', { isSame: true, pauseMs: 0, starts: 16 }],
+])('quick handlers let only a few slow ones start together %s', (_, { isSame, pauseMs, starts }) => {
+  const cost = new HandlerCost();
+  deliver(500, cost, 0.003);
+  react();
+  now += pauseMs;
+  deliver(100, isSame ? cost : new HandlerCost(), 100);
+  react();
+  expect(started).toHaveLength(500 + starts);
+  turn();
+  turn();
+  expect(started).toHaveLength(500 + starts + 1);
+});
+
+it('a message that arrives on its own does not pass those that await a measurement', () => {
+  const cost = new HandlerCost();
+  deliver(3, cost, 1);
+  receive({ id: 3, cost, ms: 1 });
+  react();
+  expect(started).toEqual(upTo(4));
+});
