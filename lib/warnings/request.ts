@@ -13,7 +13,7 @@ export const REQUEST_WARNINGS: Entries<'REQUEST'> = {
       'Requests arrive faster than their handler answers them, and callers time out or cancel before the handler ' +
       'starts. The instance sheds those requests, and answers the newest ones first.',
     remedy: 'Add replicas, or make the handler faster. If it has a `concurrency` and waits for I/O, raise that.',
-    see: '../guides/requests.md#overload',
+    see: '../guides/requests.md#overload-and-load-shedding',
   },
   GWYH_REQUEST_PATTERN_SHARED: {
     cause: 'Several services handle the same request pattern, so `send()` may reach any of them.',
