@@ -11,9 +11,13 @@ it.each([
   { method: 'GET', outcome: 'reply', served: 'old' },
   { method: 'PUT', outcome: 'reply', served: 'new' },
   { method: 'POST', outcome: 'error', served: 'new' },
+  { operation: 'query', outcome: 'reply', served: 'old' },
+  { operation: 'subscription', outcome: 'reply', served: 'old' },
+  { operation: 'mutation', outcome: 'reply', served: 'new' },
+  { operation: 'mutation', outcome: 'error', served: 'new' },
 ])(
   "the ORM page's first step clears all caches after a request that may write: %j",
-  async ({ method, outcome, served }) => {
+  async ({ method, operation, outcome, served }) => {
     const pair = await startPair();
     const readOnBoth = value => Promise.all([pair.a, pair.b].map(cache => cache.wrap('price', () => value)));
     async function route() {
@@ -21,7 +25,9 @@ it.each([
       if (outcome === 'error') throw new Error('error');
       return 'reply';
     }
-    const response = new ClearAfterWrites(pair.a).intercept(new ExecutionContextHost([{ method }]), {
+    const context = new ExecutionContextHost(method ? [{ method }] : [{}, {}, {}, { operation: { operation } }]);
+    context.setType(method ? 'http' : 'graphql');
+    const response = new ClearAfterWrites(pair.a).intercept(context, {
       handle: () => defer(route),
     });
     expect(await lastValueFrom(response).catch(error => error.message)).toBe(outcome);
