@@ -5,10 +5,16 @@ import { internalsOf } from '../runtime/node-internals.js';
 import type { GlobalFlags } from './arguments.js';
 import { CommandError, Exit } from './exit.js';
 import { printError, stdout } from './output.js';
+import { findCallerOf } from './vacant-seed.js';
+
+const DEFAULT_PORT = 6969;
 
 /** The member list is taken for complete when it matches that of a link, and has not grown for this long. */
 const SETTLE_MS = 300;
 const LINK_WAIT_MS = 2_000;
+
+/** How long to wait for an instance to dial the vacant default seed, ms. Covers the time in which they notice a crash. */
+const CALLER_WAIT_MS = 2_000;
 
 /** The application may have raised the limit in code, where the command cannot read it. */
 const ANY_SIZE: GwyhNodeOptionsInput = { maxMessageBytes: '64MiB', repairCache: { maxBytes: '72MiB' } };
@@ -35,8 +41,11 @@ export async function visit<Result>(
 ): Promise<Result> {
   // In an instance's shell, this is the instance's address. No option can unset it.
   delete process.env.GWYH_ADVERTISE;
+  interrupted ??= interruption();
+  const addresses = addressOptions(flags, process.env);
   const node = new GwyhNode({
-    ...addressOptions(flags, process.env),
+    ...addresses,
+    peers: addresses.peers ?? (await Promise.race([interrupted, findLocalSeeds(flags, process.env)])),
     cluster: flags.cluster,
     zone: GWYH_VISITOR,
     tags: {},
@@ -44,7 +53,6 @@ export async function visit<Result>(
     ...options,
   });
   try {
-    interrupted ??= interruption();
     return await Promise.race([interrupted, node.start().then(() => command(node))]);
   } finally {
     // The leave is announced over links. Without one, members that know this node would come to suspect it.
@@ -59,8 +67,7 @@ export async function join(node: GwyhNode, { timeout }: GlobalFlags): Promise<vo
     await node.ready({ timeoutMs: timeout });
   } catch (error) {
     if (!(error instanceof GwyhNotReadyError)) throw error;
-    const { GWYH_KEYS, GWYH_KEYS_FILE } = process.env;
-    const hint = GWYH_KEYS || GWYH_KEYS_FILE ? '' : ' Neither GWYH_KEYS nor GWYH_KEYS_FILE is set.';
+    const hint = hasKeys(process.env) ? '' : ' Neither GWYH_KEYS nor GWYH_KEYS_FILE is set.';
     const message = `Cannot join the cluster. ${error.message}${hint} Run "nestjs-gwyh doctor".`;
     throw new CommandError(message, Exit.unreachable);
   }
@@ -77,7 +84,7 @@ export function addressOptions(flags: GlobalFlags, environment: NodeJS.ProcessEn
   const instance = (environment.GWYH_BIND ?? '')
     .replace(/["'\s]|udp[46]?:\/\/|\/udp/gi, '')
     .replace(/^[1-9]\d*$/, ':$&');
-  const [, host = `[${instance}]`, port = '6969'] = /^(\[.*\]|[^:]*)(?::(\d+))?\/?$/.exec(instance) ?? [];
+  const [, host = `[${instance}]`, port = String(DEFAULT_PORT)] = /^(\[.*\]|[^:]*)(?::(\d+))?\/?$/.exec(instance) ?? [];
   const isSeed = instance !== '' && port !== '0' && !environment.GWYH_PEERS?.trim();
   const seedHost = ['0', '0.0.0.0', '[::]'].includes(host) ? '' : host;
   return {
@@ -85,6 +92,19 @@ export function addressOptions(flags: GlobalFlags, environment: NodeJS.ProcessEn
     advertise: flags.advertise,
     peers: flags.peers ?? (isSeed ? `${seedHost}:${port}` : undefined),
   };
+}
+
+/** The default seed and an instance that has outlived it. Undefined if the configured or default seeds will do. */
+async function findLocalSeeds({ timeout }: GlobalFlags, environment: NodeJS.ProcessEnv): Promise<string[] | undefined> {
+  if (environment.GWYH_PEERS?.trim()) return undefined;
+  // The host that an instance binds. Windows would let a socket on loopback take the datagrams of one on all interfaces.
+  const host = hasKeys(environment) ? '0.0.0.0' : '127.0.0.1';
+  const caller = await findCallerOf(host, DEFAULT_PORT, Math.min(timeout, CALLER_WAIT_MS));
+  return caller === undefined ? undefined : [`127.0.0.1:${DEFAULT_PORT}`, caller];
+}
+
+function hasKeys({ GWYH_KEYS, GWYH_KEYS_FILE }: NodeJS.ProcessEnv): boolean {
+  return Boolean(GWYH_KEYS || GWYH_KEYS_FILE);
 }
 
 function interruption(): Promise<never> {
