@@ -28,6 +28,8 @@ export function describeCaches(
   services: ReadonlyMap<string, readonly Observation[]>,
   names: ReadonlyMap<string, string>,
 ): CacheView[] {
+  const members = [...services.values()].flat().map(({ member }) => member);
+  const namesByAddress = new Map(members.map(({ id, address }) => [address, names.get(id)!]));
   const views = [...services].flatMap(([service, all]) =>
     typesOf(all).map((type): CacheView => {
       const replicas = all.filter(each => mayHave(each, type)).map(each => narrowTo(type, each));
@@ -43,7 +45,7 @@ export function describeCaches(
         unshared: countUnshared(replicas),
         flushes: addCounts(rows.map(row => row.flushes ?? {})),
         problems: countCacheProblems(rows.flatMap(row => row.problems)),
-        lostMembers: nameLostMembers(replicas),
+        lostMembers: nameLostMembers(replicas, namesByAddress),
       };
     }),
   );
@@ -84,14 +86,19 @@ function describeReplica(replica: Observation, name: string): CacheReplicaView {
   };
 }
 
-/** The tool itself knows of a loss only if it was connected at the time. Release 0.8.0 reports only addresses. */
-function nameLostMembers(replicas: readonly Observation[]): string[] {
+/**
+ * The tool lists a lost member only if it was connected at the time. Others get the name that the replicas report, or from
+ * release 0.8.0 only an address.
+ *
+ * @param listed the names in the tool's tables, by address.
+ */
+function nameLostMembers(replicas: readonly Observation[], listed: ReadonlyMap<string, string>): string[] {
   const names = new Map<string, string>();
   for (const { caches } of replicas.filter(replica => stateOf(replica) === 'partitioned')) {
     const { lostAddresses = [], lostNames = [] } = caches![0].status;
     lostAddresses.forEach((address, i) => names.set(address, lostNames.at(i) ?? names.get(address) ?? address));
   }
-  return [...names.values()].sort(compare);
+  return [...names].map(([address, reported]) => listed.get(address) ?? reported).sort(compare);
 }
 
 function stateOf({ member, isSilent, status, caches }: Observation): CacheReplicaView['state'] {

@@ -76,7 +76,7 @@ it('shows the traffic and caches of ten processes, and a slow, a flushing and a 
   const size = page.viewportSize();
   await page.setViewportSize({ width: 1_024, height: 768 });
   await expect.poll(text('#cache-replicas tr:last-child')).toContain('cache partitioned');
-  await expect.poll(text('#partition')).toContain(`Crashed or cut off: "users" on "${members[2].host}"`);
+  await expect.poll(text('#partition')).toContain(`Crashed or cut off: ${members[2].host}`);
   expect(await cutOffTexts()).toEqual([]);
   await page.setViewportSize(size);
 

@@ -115,6 +115,17 @@ it('names each lost member once, by its address if no replica reports a name', (
   expect(lostMembers).toEqual(['10.0.0.8:6969', 'catalog-7']);
 });
 
+it('names a lost member as the tables do, if they list it', () => {
+  const lost = inState('down', counting('b', {}));
+  const address = '10.0.0.7:6969';
+  const { lostMembers, replicas } = cacheOf(
+    counting('a', { state: 'partitioned', lostAddresses: [address], lostNames: ['"shop" on "laptop"'] }),
+    { ...lost, member: { ...lost.member, address, tags: { name: 'elm' } } },
+  );
+  expect(replicas[0].name).toBe('elm');
+  expect(lostMembers).toEqual(['elm']);
+});
+
 it('replicas that do not report are listed, and add neither figures nor a state', () => {
   const stale = { state: 'partitioned', entries: 100, misses: 100 };
   const cache = cacheOf(
