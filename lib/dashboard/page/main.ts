@@ -20,6 +20,15 @@ let snapshot: Snapshot = {
   internalPatterns: 0,
 };
 
+let wasConnected = false;
+
+/** Opens on the view with the application's buttons, if it has any and the address names no view. */
+function chooseFirstView(): void {
+  if (wasConnected || !snapshot.isConnected) return;
+  wasConnected = true;
+  if (location.hash === '' && snapshot.members.some(({ actions }) => actions.length > 0)) location.replace('#network');
+}
+
 function draw(): void {
   const view = (['caches', 'network'] as const).find(name => location.hash === `#${name}`) ?? 'services';
   for (const element of document.querySelectorAll<HTMLElement>('[data-view]'))
@@ -40,6 +49,7 @@ async function refresh(): Promise<void> {
     return setText(byId('alert'), 'The dashboard process does not answer. Showing the last known state.');
   }
   setText(byId('alert'), snapshot.isConnected ? '' : 'Not connected to any other member. Run "nestjs-gwyh doctor".');
+  chooseFirstView();
   draw();
 }
 

@@ -72,6 +72,7 @@ export class LiveMap {
 
   private async restart(homie: Homie): Promise<void> {
     await homie.process.stop();
+    // The homie keeps its address, which shows the others that the old process has ended and is not merely cut off.
     // This node is the one seed that no button can stop.
     this.homies[this.homies.indexOf(homie)] = await this.neighbourhood.open(
       homie,

@@ -5,6 +5,8 @@ import type { Homie } from './homie.js';
 import type { Interruption } from './interruption.js';
 import { waitUntil } from './wait-until.js';
 
+type Place = Pick<Homie, 'name' | 'zone'> & Partial<Pick<Homie, 'address'>>;
+
 const PLACES = [
   { name: 'ash', zone: 'eu' },
   { name: 'birch', zone: 'eu' },
@@ -66,14 +68,15 @@ export class Neighbourhood {
     for (const process of this.processes) process.kill();
   }
 
-  /** Starts one homie, and resolves when it takes requests. */
-  async open({ name, zone }: Pick<Homie, 'name' | 'zone'>, peer: string): Promise<Homie> {
+  /** Starts one homie, and resolves when it takes requests. Without an address, it gets a free port. */
+  async open({ name, zone, address = '127.0.0.1:0' }: Place, peer: string): Promise<Homie> {
     this.interruption.signal.throwIfAborted();
     const process = new HomieProcess({
       CATALOGUE_DIR: this.catalogueDirectory,
       PORT: '0',
       HOST: '127.0.0.1',
-      GWYH_BIND: '127.0.0.1:0',
+      GWYH_BIND: address,
+      GWYH_SERVICE: 'catalogue',
       GWYH_ZONE: zone,
       GWYH_TAGS: `name=${name}`,
       GWYH_KEYS: this.key,

@@ -8,7 +8,7 @@ const entryOf = (release, name) => JSON.stringify(join(packageDirectory(release)
 
 it('lets the demo change a product, and pause, kill and restart an instance', async () => {
   const demo = site.run([process.execPath, join(DIST, 'sample-app/demo/main.js')]);
-  await open(demo.prints(/(?<=Live map: )\S+/));
+  await page.goto(await demo.prints(/(?<=Live map: )\S+/));
   await page.locator('#members').getByText('ash').click();
   await press('Change product');
   await expect.poll(text('#outcome')).toContain('5 of 5 others');
@@ -21,6 +21,7 @@ it('lets the demo change a product, and pause, kill and restart an instance', as
     await expect.poll(text('#up')).toBe(up);
   }
   await expect.poll(() => column(3)).toEqual(Array(6).fill('up'));
+  await expect.poll(text('#partition')).toBe('');
   expect(errors).toEqual([]);
   await press('Pause');
   await expect.poll(text('#actions')).toContain('Resume');
