@@ -23,7 +23,7 @@ Options:
   --large-processes <n>  processes for large messages (8)
   --senders <n>          how many of them send one (3)
   --large-bytes <n>      size of each large message (16777216)
-  --soak <s>             duration of the soak test (600), followed by six idle minutes
+  --soak <s>             duration of the soak test (600), plus 16 idle minutes
   --only <part,...>      loops, large, soak: these parts only
   --json                 one JSON list on stdout in place of a table; progress is on stderr
   --help

@@ -23,12 +23,14 @@ const NODE_GAUGES = [
 ];
 /** A process that has worked is larger than one that has just begun; this much is no leak yet. */
 const MAX_MEMORY_FACTOR = 1.5;
+/** A node keeps a departed emitter's events, and a timer to release them, this much longer than its repair cache, ms. */
+const RELEASE_MS = 600_000;
+/** A busy node holds a further resource for a moment, so the lowest of this many counts is taken. */
+const RESOURCE_SAMPLES = 5;
 
 export interface SoakOptions {
   readonly processes: number;
   readonly ms: number;
-  /** How long all is quiet before the gauges are read, ms. */
-  readonly calmMs?: number;
   /** Nothing may take longer, ms. */
   readonly hangMs: number;
 }
@@ -47,7 +49,6 @@ class Soak {
   private ports: number[] = [];
   /** What each node got in this life, to find what it got twice. */
   private readonly seen: Set<string>[];
-  private readonly calmMs: number;
   private happened = 0;
   private sent = 0;
   private refused = 0;
@@ -62,7 +63,6 @@ class Soak {
     this.places = Array.from({ length: options.processes }, (_, place) => place);
     this.states = this.places.map(() => 'running');
     this.seen = this.places.map(() => new Set());
-    this.calmMs = options.calmMs ?? CALM_MS;
   }
 
   async run(): Promise<Figure[]> {
@@ -73,14 +73,12 @@ class Soak {
       await this.fleet.ready();
       // Every gauge has been used once, and is idle again.
       for (const place of this.places) await this.broadcast(place, LARGEST_BYTES);
-      this.tell(`quiet for ${this.calmMs / 1_000} s`);
-      await pause(this.calmMs);
+      await this.idle(CALM_MS);
       const before = await this.gauges();
       const memoryBefore = await this.memory();
       await this.live();
       const isWhole = await this.isWholeAgain();
-      this.tell(`quiet for ${this.calmMs / 1_000} s`);
-      await pause(this.calmMs);
+      await this.idle(CALM_MS + RELEASE_MS);
       const left = leftBehind(before, await this.gauges(), NODE_GAUGES);
       for (const { node, gauge, before, after } of left) this.tell(`node ${node}: ${gauge} ${after}, was ${before}`);
       const memory = Math.max(...(await this.memory())) / Math.max(...memoryBefore);
@@ -97,6 +95,11 @@ class Soak {
     } finally {
       await this.fleet.close();
     }
+  }
+
+  private async idle(ms: number): Promise<void> {
+    this.tell(`quiet for ${ms / 1_000} s`);
+    await pause(ms);
   }
 
   private async live(): Promise<void> {
@@ -222,11 +225,19 @@ class Soak {
 
   private gauges(): Promise<Record<string, number>[]> {
     const read = async (place: number) => {
-      const worker = this.fleet.worker(place);
-      const [metrics] = await worker.ask('metrics');
-      return { ...metrics, openResources: await worker.ask('openResources') };
+      const [metrics] = await this.fleet.worker(place).ask('metrics');
+      return { ...metrics, openResources: await this.openResources(place) };
     };
     return Promise.all(this.places.map(read));
+  }
+
+  private async openResources(place: number): Promise<number> {
+    let lowest = Infinity;
+    for (let sample = 0; sample < RESOURCE_SAMPLES; sample++) {
+      lowest = Math.min(lowest, await this.fleet.worker(place).ask('openResources'));
+      await pause(100);
+    }
+    return lowest;
   }
 
   private async memory(): Promise<number[]> {
