@@ -23,10 +23,21 @@ jobs:
       - run: npm ci
       - run: npm run test:search -- 120
       - if: failure() || cancelled()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: findings
           include-hidden-files: true
           path: |
             .ci/found
             dist/search
+
+  soak:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run test:system -- load --only soak
