@@ -77,6 +77,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     serveReserved: (name, handler, options) => mock.serve?.(name, handler, options) ?? doNothing,
     setHandlerLoad: doNothing,
     handlersBehind: origin => mock.handlersBehind?.(origin),
+    awaitLoopBacklog: doNothing,
     refuseWaitingRequests: doNothing,
     reportMissed: info => mock.reportMissed?.(info),
     onPartition: () => doNothing,

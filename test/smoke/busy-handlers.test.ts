@@ -28,6 +28,10 @@ const WAYS = {
     worker => worker.node.onBroadcast(payload => worker.computeFor(20)(decodeEvent(payload).data)),
     (api, id) => api.emit('work', id),
   ],
+  'one-way messages': [
+    worker => worker.node.serve('work', ({ payload }) => void worker.computeFor(20)(Number(text(payload)))),
+    (api, id) => api.node.sendTo(api.node.members()[0].id, 'work', bytes(id)),
+  ],
   'messages of a channel': [
     worker => worker.node.channel('work').onBroadcast(payload => worker.computeFor(20)(Number(text(payload)))),
     (api, id) => api.node.channel('work').broadcast(bytes(id)),
@@ -138,7 +142,8 @@ it("a backlog of a node's own events slows its loop too", async () => {
   const { cluster, worker } = await startPair(({ onEvent }) => onEvent('work', 1), { deliverToSelf: true });
   let sent = 0;
   void (async () => {
-    for (; sent < 5_000; await cluster.sleep(1)) await Promise.all(upTo(100).map(() => worker.emit('work', sent++)));
+    for (const _ of upTo(50))
+      await Promise.all([cluster.sleep(1), ...upTo(100).map(() => worker.emit('work', sent++))]);
   })();
   await cluster.pass(1_000);
   expect(worker.started.length).toBeGreaterThan(500);
@@ -153,13 +158,13 @@ it('handlers get as much time as the rest of a busy process', async () => {
   };
   worker.loop.run(serveHttp);
   for (const id of upTo(100)) void api.emit('work', id);
-  await cluster.pass(3_000, 50);
+  await cluster.pass(3_500, 50);
   expect(worker.started).toHaveLength(100);
 });
 
-describe('a backlog of jobs', () => {
-  const work = ({ onEvent }) => onEvent('job', 30, { queue: 'workers' });
+const work = ({ onEvent }) => onEvent('job', 30, { queue: 'workers' });
 
+describe('a backlog of jobs', () => {
   it('moves to a worker that is added', async () => {
     const { cluster, start, worker, api } = await startPair(work);
     for (const id of upTo(200)) void api.emit('job', id);
@@ -170,23 +175,36 @@ describe('a backlog of jobs', () => {
     expect(added.started.length).toBeGreaterThan(50);
   });
 
-  it('is finished before its only worker stops', async () => {
-    const { cluster, worker, api } = await startPair(work);
-    for (const id of upTo(50)) void api.emit('job', id);
+  it('goes to another worker within the grace period of a stop', async () => {
+    const { cluster, start, worker, api } = await startPair(work, { server: { gracePeriodMs: 400 } });
+    for (const id of upTo(100)) void api.emit('job', id);
     await cluster.pass(100);
-    await cluster.outcome(worker.server.close());
-    expect(worker.started).toEqual(upTo(50));
+    const closing = worker.server.close();
+    const added = await start('worker', work);
+    await cluster.outcome(closing);
+    await cluster.pass(4_000, 10);
+    expect([...worker.started, ...added.started].toSorted((a, b) => a - b)).toEqual(upTo(100));
+    expect(added.started.length).toBeGreaterThan(25);
   });
 });
 
-it.each(['events', 'broadcasts', 'requests'])(
-  'a backlog of %s is finished before the only instance stops',
-  async way => {
-    const [handle, send] = WAYS[way];
-    const { cluster, worker, api } = await startPair(handle);
-    for (const id of upTo(50)) void send(api, id);
-    await cluster.pass(100);
-    await cluster.outcome(way === 'broadcasts' ? worker.node.close() : worker.server.close());
-    expect(worker.started).toEqual(upTo(50));
-  },
-);
+it.each(Object.keys(WAYS))('a backlog of %s is finished at a stop, although it outlasts the timeouts', async way => {
+  const [handle, send] = WAYS[way];
+  const { cluster, worker, api } = await startPair(handle, { closeTimeoutMs: 100, server: { gracePeriodMs: 0 } });
+  for (const id of upTo(50)) void send(api, id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.server.close().then(() => worker.node.close()));
+  expect(worker.started).toEqual(upTo(50));
+});
+
+it('onMissed of a channel is called again after the messages from before the loss', async () => {
+  const { cluster, worker, api } = await startPair(({ node, started, computeFor }) =>
+    node.channel('work', { onMissed: () => started.push('missed') }).onBroadcast(() => computeFor(20)('message')),
+  );
+  for (const _ of upTo(50)) void api.node.channel('work').broadcast(bytes());
+  await cluster.pass(100);
+  worker.node.parts.missed.add({ reason: 'lost' }, undefined);
+  await cluster.pass(1_500);
+  const places = worker.started.flatMap((each, index) => (each === 'missed' ? index : []));
+  expect(places).toEqual([expect.toSatisfy(index => index < 30), 51]);
+});

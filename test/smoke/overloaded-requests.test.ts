@@ -22,14 +22,14 @@ async function startService(setUp, { replicas = 1, ...options } = {}) {
 
 const countAnswers = outcomes => outcomes.filter(outcome => typeof outcome === 'number').length;
 
-describe('a handler that can answer 50 requests a second', () => {
-  const setUp = ({ onRequest }) => {
-    onRequest('render', 20);
-    onRequest('ping', 1);
-  };
+const serveBoth = ({ onRequest }) => {
+  onRequest('render', 20);
+  onRequest('ping', 1);
+};
 
+describe('a handler that can answer 50 requests a second', () => {
   it('keeps answering at four times that load, reports it, and recovers', async () => {
-    const { cluster, server, offer } = await startService(setUp);
+    const { cluster, server, offer } = await startService(serveBoth);
     await offer(200, 2);
     const peak = await offer(200, 4);
     await offer(20, 2);
@@ -42,7 +42,7 @@ describe('a handler that can answer 50 requests a second', () => {
   });
 
   it('serves a patient caller during an overload', async () => {
-    const { api, offer } = await startService(setUp);
+    const { api, offer } = await startService(serveBoth);
     await offer(200, 2);
     const replies = [];
     for (const id of upTo(20)) void api.send('render', id, { timeoutMs: 60_000 }).then(reply => replies.push(reply));
@@ -51,7 +51,7 @@ describe('a handler that can answer 50 requests a second', () => {
   });
 
   it('does not starve another pattern', async () => {
-    const { api, offer } = await startService(setUp);
+    const { api, offer } = await startService(serveBoth);
     await offer(200, 2);
     const replies = [];
     for (const id of upTo(20)) void api.send('ping', id, { timeoutMs: 500 }).then(reply => replies.push(reply));
@@ -60,7 +60,7 @@ describe('a handler that can answer 50 requests a second', () => {
   });
 
   it('starts a short burst in order, across patterns', async () => {
-    const { cluster, server, api } = await startService(setUp);
+    const { cluster, server, api } = await startService(serveBoth);
     for (const id of upTo(30)) void api.send(id % 3 === 0 ? 'ping' : 'render', id);
     await cluster.pass(1_000);
     expect([server.started, server.warnings]).toEqual([upTo(30), []]);
@@ -84,18 +84,13 @@ describe('a handler that can answer 50 requests a second', () => {
   });
 });
 
-describe('concurrency', () => {
-  /** Each handler waits until the test ends it. */
-  function holdRequests(extras, ends = []) {
-    return ({ server, started }) =>
-      server.addHandler(
-        'render',
-        id => new Promise(end => started.push(id) && ends.push(() => end(id))),
-        false,
-        extras,
-      );
-  }
+/** Each handler waits until the test ends it. */
+function holdRequests(extras, ends = []) {
+  return ({ server, started }) =>
+    server.addHandler('render', id => new Promise(end => started.push(id) && ends.push(() => end(id))), false, extras);
+}
 
+describe('concurrency', () => {
   it.each([
     { extras: { concurrency: 2 }, starts: 2 },
     { extras: {}, starts: 6 },
@@ -143,4 +138,13 @@ describe('concurrency', () => {
     expect(await cluster.outcome(replies)).toEqual(upTo(10));
     expect(servers.map(({ started }) => started.length)).toEqual([1, 9]);
   });
+});
+
+it('a stop still answers the waiting requests of a caller that has chosen this replica', async () => {
+  const { cluster, servers, api } = await startService(({ onRequest }) => onRequest('render', 20), { replicas: 2 });
+  const member = servers[0].node.id;
+  const replies = Promise.all(upTo(30).map(id => api.send('render', id, { member })));
+  await cluster.pass(50);
+  void servers[0].server.close();
+  expect(await cluster.outcome(replies)).toEqual(upTo(30));
 });

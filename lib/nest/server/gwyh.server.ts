@@ -223,7 +223,12 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
    * @internal
    */
   async drain(): Promise<void> {
-    await Promise.all([this.requestHandlers.drain(this.gracePeriodMs), this.events.groups.drain(this.gracePeriodMs)]);
+    await Promise.all([
+      this.requestHandlers.drain(this.gracePeriodMs),
+      this.events.groups.drain(this.gracePeriodMs),
+      // The events that have arrived should still find the application's connections open.
+      internalsOf(this.node).awaitLoopBacklog(),
+    ]);
   }
 
   /**
@@ -303,6 +308,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.events.stopIntake();
     this.endStatus?.();
     this.endStatus = undefined;
+    const backlog = internalsOf(this.node).awaitLoopBacklog();
+    if (backlog !== undefined) await backlog;
     this.beginGracePeriod();
     const running = await this.events.finish(this.graceEndsAt!);
     this.graceEndsAt = undefined;

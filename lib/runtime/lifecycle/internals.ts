@@ -102,6 +102,8 @@ export interface NodeInternals {
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
   /** Tells an origin to slow down, because its events wait in that backlog. */
   handlersBehind(origin: NodeId, lane?: string): void;
+  /** See `Messaging.awaitLoopBacklog()`. */
+  awaitLoopBacklog(): Promise<void> | undefined;
   /** Returns the requests whose handlers have not started to their callers. */
   refuseWaitingRequests(): void;
   /** Raises `missed` for events that the node received, but that a layer above it dropped. */

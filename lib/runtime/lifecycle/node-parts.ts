@@ -85,16 +85,17 @@ export class NodeParts {
       callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
     );
     this.preambles = new Preambles(settings, this.listeners, this.missed, this.joinState, host.neededRepeat);
+    this.handlerScheduler = new HandlerScheduler(network);
     this.channels = new Channels(
       settings.ordered,
       this.preambles,
       this.listeners,
       this.missed,
       this.meters,
+      this.handlerScheduler,
       host.broadcastOnChannel,
       (channelId, listener) => this.handlers.interest.set(channelId, listener),
     );
-    this.handlerScheduler = new HandlerScheduler(network);
     this.listenerBacklogs = new ListenerBacklogs({
       clock: network,
       scheduler: this.handlerScheduler,

@@ -155,6 +155,10 @@ export class OwnInternals implements NodeInternals {
     running.pump.drainAfterSend();
   }
 
+  awaitLoopBacklog(): Promise<void> | undefined {
+    return this.#host.started()?.messaging.awaitLoopBacklog();
+  }
+
   refuseWaitingRequests(): void {
     this.#host.started()?.messaging.refuseWaitingRequests();
   }

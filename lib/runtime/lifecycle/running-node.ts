@@ -213,8 +213,8 @@ export class RunningNode {
     parts.handlers.drain();
     await messaging.close();
     await leaveGracefully(parts, engine, this.pump, this.socket, messaging.events);
-    const closing = parts.listenerBacklogs.close(parts.settings.closeTimeoutMs);
-    if (closing !== undefined) await closing;
+    const backlog = messaging.awaitLoopBacklog();
+    if (backlog !== undefined) await backlog;
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
     engine.counters.countUndelivered(parts.queue.countBroadcasts());
@@ -228,6 +228,7 @@ export class RunningNode {
     this.leftBehind.reportPending();
     this.portChecker.stop();
     this.messaging.stop();
+    this.parts.listenerBacklogs.close();
     this.pump.stop();
     this.engine.wipe();
   }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
+import type { HandlerScheduler, ReadyQueue } from '../handlers/scheduling/handler-scheduler.js';
 import type { Messenger } from '../messaging/messenger.js';
 import type { ServedRequest } from './served-request.js';
 
@@ -17,7 +18,8 @@ const SIZE_GAIN = 1 / 8;
  * Keeps replies within the send queue's limit without dropping them. A handler whose replies are usually large starts when
  * there is room for one, and a stream is asked to pause.
  */
-export class ReplyQueue {
+export class ReplyQueue implements ReadyQueue {
+  debtMs = 0;
   /** Room that is set aside for running handlers. */
   private reservedBytes = 0;
   private readonly reservedFor = new Map<NodeId, number>();
@@ -26,6 +28,7 @@ export class ReplyQueue {
 
   constructor(
     private readonly messenger: Messenger,
+    private readonly scheduler: HandlerScheduler,
     private readonly run: (request: ServedRequest) => void,
   ) {}
 
@@ -81,10 +84,16 @@ export class ReplyQueue {
     for (const [id, requests] of this.deferred) {
       for (const request of requests) {
         if (!this.hasRoom(id)) break;
+        if (!this.scheduler.isOpen) return this.scheduler.wait(this);
         this.undefer(request);
         this.reserveAndRun(request);
       }
     }
+  }
+
+  startNext(): boolean {
+    this.resume();
+    return this.deferred.size > 0 && !this.scheduler.isOpen;
   }
 
   remove(request: ServedRequest): void {

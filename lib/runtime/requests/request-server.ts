@@ -10,6 +10,7 @@ import {
   REQUEST_OVERHEAD_BYTES,
   type HandlerName,
 } from '../messaging/messages.js';
+import { OneWayQueue } from './one-way-queue.js';
 import { ReplyQueue } from './reply-queue.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import { type ReplySink, ServedRequest } from './served-request.js';
@@ -44,6 +45,7 @@ export class RequestServer implements ReplySink {
   size = 0;
   readonly replies: ReplyQueue;
   readonly waiting: WaitingRequests;
+  private readonly oneWay: OneWayQueue;
   private readonly budget: MemoryBudget;
   private readonly callers = new Map<NodeId, Caller>();
   private lastName: HandlerName | undefined;
@@ -51,8 +53,9 @@ export class RequestServer implements ReplySink {
   private readonly expiryTimer = new Timer(() => this.expire());
 
   constructor(readonly parts: RequestParts) {
-    this.replies = new ReplyQueue(parts.messenger, request => this.run(request));
+    this.replies = new ReplyQueue(parts.messenger, parts.handlerScheduler, request => this.run(request));
     this.waiting = new WaitingRequests(parts, request => this.replies.start(request));
+    this.oneWay = new OneWayQueue(parts.handlerScheduler, message => this.runOneWay(message));
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
     parts.messenger.on([Kind.oneWay], message => this.acceptOneWay(message));
   }
@@ -89,10 +92,13 @@ export class RequestServer implements ReplySink {
   /**
    * Returns the requests whose handlers have not started to their callers. They could otherwise start after the
    * application has ended.
-   * @param which `movable` keeps those that wait for their turn, and that no other member could answer.
+   * @param which `movable` keeps those without a `concurrency`, which start soon, and those that no replica could answer.
+   * A caller that has asked for this very member cannot choose another.
    */
   refuseWaiting(which: 'movable' | 'all'): void {
-    const queued = this.waiting.list().filter(([, { name }]) => which === 'all' || this.isServedElsewhere(name));
+    const queued = this.waiting
+      .list()
+      .filter(([request, { name }]) => which === 'all' || this.isMovable(request, name));
     for (const request of [...queued.map(([each]) => each), ...this.replies.waiting]) {
       if (!request.registration.isAdvertised || request.from.id === this.parts.messenger.self.id) continue;
       this.counters.requestsRefused++;
@@ -126,6 +132,7 @@ export class RequestServer implements ReplySink {
 
   close(): void {
     this.isClosed = true;
+    this.oneWay.startAll();
     // First, or a slot that becomes free would start one.
     for (const [request] of this.waiting.list()) request.cancel(Kind.busy);
     for (const request of this.openRequests()) request.cancel(Kind.unknownRequest);
@@ -171,9 +178,11 @@ export class RequestServer implements ReplySink {
     if (request.hasFailed) meter.errors++;
   }
 
-  private isServedElsewhere(name: HandlerName): boolean {
-    const { engine, directory } = this.parts;
-    return engine.members.some(({ id, state }) => state === 'up' && directory.profileOf(id).catalog.serves(name));
+  private isMovable({ registration }: ServedRequest, name: HandlerName): boolean {
+    if (registration.concurrency === Infinity) return false;
+    const { engine, directory, handlers } = this.parts;
+    const replicas = engine.members.filter(({ id }) => directory.nameOf(id)?.service === handlers.name.service);
+    return replicas.some(({ id, state }) => state === 'up' && directory.profileOf(id).catalog.serves(name));
   }
 
   private addCaller(id: NodeId): Caller {
@@ -231,13 +240,22 @@ export class RequestServer implements ReplySink {
       this.counters.requestsRefused++;
       return;
     }
-    const payload = body!.subarray(name!.prefix.length);
+    const mustWait = registration.runsApplicationCode && this.oneWay.isBusy;
+    const view = body!.subarray(name!.prefix.length);
+    // A view would keep the whole datagram in memory.
+    const payload = mustWait ? new Uint8Array(view) : view;
     const request = new ServedRequest(this, registration, 0, this.parts.messenger.identify(from), name!.name, payload);
     request.isOver = true;
-    if (registration.meter !== undefined) registration.meter.count++;
+    if (mustWait) this.oneWay.add(request);
+    else this.runOneWay(request);
+  }
+
+  private runOneWay(request: ServedRequest): void {
+    const { meter } = request.registration;
+    if (meter !== undefined) meter.count++;
     this.counters.requestsServed++;
     try {
-      const result = runInCleanContext(registration.handler, request);
+      const result = this.callHandler(request);
       if (isPromise(result)) result.then(undefined, this.parts.onListenerError);
     } catch (error) {
       this.parts.onListenerError(error);

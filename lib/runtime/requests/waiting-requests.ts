@@ -45,7 +45,13 @@ export class WaitingRequests {
     if (known !== undefined) return known;
     const queue = new RequestQueue(registration.concurrency);
     this.queues.set(registration, queue);
-    this.turns.set(queue, { debtMs: 0, startNext: () => this.startNext(queue) });
+    this.turns.set(queue, {
+      debtMs: 0,
+      get waitingSince() {
+        return queue.oldest?.since;
+      },
+      startNext: () => this.startNext(queue),
+    });
     return queue;
   }
 

@@ -166,6 +166,8 @@ export class GroupHandlers {
       isArriving = false;
       running.end();
     });
+    const loopBacklog = internalsOf(node).awaitLoopBacklog();
+    if (loopBacklog !== undefined) await this.awaitLoop(loopBacklog, timeoutMs / 2);
     // The second half is left to the handlers that have started.
     if (!(await this.settled(timeoutMs / 2))) {
       this.isHandingBack = true;
@@ -183,6 +185,14 @@ export class GroupHandlers {
       `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms. ` +
         'Closing anyway; raise "gracePeriodMs" to wait longer.',
     );
+  }
+
+  /** A long backlog may outlast the process, so the events that another member can take go back in time. */
+  private async awaitLoop(loopBacklog: Promise<void>, handBackMs: number): Promise<void> {
+    const { clock } = this.node;
+    const cancel = clock.schedule(clock.now() + handBackMs, () => this.backlog.handBackMovable());
+    await loopBacklog;
+    cancel();
   }
 
   /** Resolves to true once no event waits or runs, or to false after `timeoutMs`. */

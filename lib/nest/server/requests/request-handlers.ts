@@ -144,8 +144,11 @@ export class RequestHandlers {
     void this.node.drain();
     this.endlessAfterMs = timeoutMs / 2;
     for (const stream of this.streams) this.endIfEndless(stream);
+    const internals = internalsOf(this.node);
+    const backlog = internals.awaitLoopBacklog();
+    if (backlog !== undefined) await backlog;
     await this.inFlight.settled(timeoutMs);
-    internalsOf(this.node).refuseWaitingRequests();
+    internals.refuseWaitingRequests();
     if (this.inFlight.size === 0) return;
     this.host.logger.warn(
       'GWYH_SHUTDOWN_HANDLERS_RUNNING',

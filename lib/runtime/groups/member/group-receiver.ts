@@ -154,11 +154,16 @@ export class GroupReceiver implements HeldEventHost {
     this.forget(event);
   }
 
-  hasElsewhere({ owner, message }: HeldEvent): boolean {
+  hasElsewhere(event: HeldEvent): boolean {
+    const { owner, message } = event;
     const { draining, deadLetters } = this.parts.directory.profileOf(owner.identity.id).catalog.handling;
     // A member that has adopted the event, and stops too, could neither run nor store it.
     const isDeadEnd = message.header?.origin !== undefined && draining && !deadLetters;
-    return (this.isAnswering(owner) && !isDeadEnd) || this.adopter.hasOtherMember(this.withOrigin(message, owner));
+    return (this.isAnswering(owner) && !isDeadEnd) || this.hasOtherMember(event);
+  }
+
+  hasOtherMember({ owner, message }: HeldEvent): boolean {
+    return this.adopter.hasOtherMember(this.withOrigin(message, owner));
   }
 
   secureOwner(event: HeldEvent): void {

@@ -29,6 +29,7 @@ export interface HeldEventHost {
   ended(event: HeldEvent, hasRun: boolean, kind: number | undefined, body: Uint8Array): void;
   /** Whether it may find another member. */
   hasElsewhere(event: HeldEvent): boolean;
+  hasOtherMember(event: HeldEvent): boolean;
   /** Makes sure that it has an owner which can choose another member. */
   secureOwner(event: HeldEvent): void;
 }
@@ -57,6 +58,10 @@ export class HeldEvent implements IncomingGroupEvent {
 
   get hasStarted(): boolean {
     return this.state === 'running' || this.state === 'ended';
+  }
+
+  get hasOtherMember(): boolean {
+    return this.host.hasOtherMember(this);
   }
 
   wait(line: WaitingLine, remove: () => void): void {

@@ -133,6 +133,11 @@ export class HandlerBacklog {
     for (const queue of this.active) for (const { group } of queue.list()) group?.handBack(mayStay);
   }
 
+  /** The same, for the events that another member can run at once. */
+  handBackMovable(): void {
+    for (const queue of this.active) for (const { group } of queue.list()) if (group?.hasOtherMember) group.handBack();
+  }
+
   /** Drops all waiting events and logs the final counts. */
   clear(): void {
     this.isClearing = true;

@@ -79,6 +79,10 @@ export class HandlerQueue implements ReadyQueue {
     return this.running >= this.limit || (this.length > 0 && !this.isDraining);
   }
 
+  get waitingSince(): number | undefined {
+    return this.waiting.peek()?.since;
+  }
+
   /** Whether `finishedPerSecond` is fit for slowing a sender. */
   get knowsItsRate(): boolean {
     return true;

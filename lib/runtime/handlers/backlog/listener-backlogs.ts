@@ -54,11 +54,8 @@ export class ListenerBacklogs {
     return lane?.backlog && { ...lane.backlog.loadOf(origin), handled: lane.handled };
   }
 
-  /** Gives each lane's waiting events so long to start, and drops the rest. Returns undefined if none has ever waited. */
-  close(timeoutMs: number): Promise<unknown> | undefined {
-    const backlogs = [...this.lanes.values()].flatMap(({ backlog }) => backlog ?? []);
-    if (backlogs.length === 0) return undefined;
-    return Promise.all(backlogs.map(backlog => backlog.waiting.settled(timeoutMs).then(() => backlog.clear())));
+  close(): void {
+    for (const { backlog } of this.lanes.values()) backlog?.clear();
   }
 
   private readonly receive = (name: string, event: BroadcastEvent): void => {

@@ -15,6 +15,8 @@ const MAX_OWN_WAITING = 128;
 export interface ReadyQueue {
   /** The time that its handlers have taken beyond their share, ms. Owned by the scheduler. */
   debtMs: number;
+  /** When its oldest message arrived, on the node's clock. A shutdown does not wait for a queue without it. */
+  readonly waitingSince?: number | undefined;
   /** Starts its next handler, if it still can. Returns whether a further one could start. */
   startNext(): boolean;
 }
@@ -31,12 +33,27 @@ export interface MessageSource {
 /** What one sender's messages do when their turn comes, in order of arrival. */
 class SenderQueue implements ReadyQueue {
   debtMs = 0;
-  readonly starts = new Fifo<() => void>();
+  private readonly starts = new Fifo<{ readonly start: () => void; readonly since: number }>();
 
-  constructor(private readonly onEmpty: () => void) {}
+  constructor(
+    readonly lane: string,
+    private readonly onEmpty: () => void,
+  ) {}
+
+  get length(): number {
+    return this.starts.length;
+  }
+
+  get waitingSince(): number | undefined {
+    return this.starts.peek()?.since;
+  }
+
+  push(start: () => void, since: number): void {
+    this.starts.push({ start, since });
+  }
 
   startNext(): boolean {
-    runInCleanContext(this.starts.shift()!);
+    runInCleanContext(this.starts.shift()!.start);
     if (this.starts.length === 0) this.onEmpty();
     return this.starts.length > 0;
   }
@@ -60,7 +77,7 @@ export class HandlerScheduler {
   private isResuming = false;
   private isCallingDeferred = false;
 
-  constructor(clock: SliceClock) {
+  constructor(private readonly clock: SliceClock) {
     this.slice = new TimeSlice(clock, {
       hasInput: () => this.source?.hasInput() ?? false,
       resume: () => this.resume(),
@@ -86,8 +103,7 @@ export class HandlerScheduler {
    * @param lane a channel, whose messages keep an order of their own.
    */
   mustWait(sender: NodeId, lane = ''): boolean {
-    // The deferred messages came first, so they take their places first.
-    if (this.deferred.length > 0 && !this.isCallingDeferred) this.callDeferred(true);
+    this.placeDeferred();
     return !this.isOpen || this.hasWaiting(sender, lane);
   }
 
@@ -100,9 +116,21 @@ export class HandlerScheduler {
   waitInOrder(sender: NodeId, start: () => void, lane = ''): void {
     const { senders } = this;
     const key = sender + lane;
-    const queue = senders.get(key) ?? put(senders, key, new SenderQueue(() => senders.delete(key)));
-    queue.starts.push(start);
+    const queue = senders.get(key) ?? put(senders, key, new SenderQueue(lane, () => senders.delete(key)));
+    queue.push(start, this.clock.now());
     this.wait(queue);
+  }
+
+  /** Calls back once for each sender, after its messages that now wait in the lane. */
+  afterWaiting(callback: () => void, lane: string): void {
+    this.placeDeferred();
+    for (const queue of this.senders.values()) if (queue.lane === lane) queue.push(callback, this.clock.now());
+  }
+
+  /** Whether a message that had arrived by that time waits only for the event loop. */
+  hasReadyFrom(time: number): boolean {
+    this.placeDeferred();
+    return [...this.ready].some(({ waitingSince = Infinity }) => waitingSince <= time);
   }
 
   /** Has `startNext()` called when it is the queue's turn. Requires that no handler may start now. */
@@ -112,8 +140,13 @@ export class HandlerScheduler {
 
   /** Backpressure for a node's events to itself. Resolves once those that wait now have started, if they are many. */
   whenCaughtUp(self: NodeId): Promise<void> | undefined {
-    if ((this.senders.get(self)?.starts.length ?? 0) < MAX_OWN_WAITING) return undefined;
+    if ((this.senders.get(self)?.length ?? 0) < MAX_OWN_WAITING) return undefined;
     return new Promise(resolve => this.waitInOrder(self, resolve));
+  }
+
+  /** The deferred messages came before whatever the caller has, so they take their places first. */
+  private placeDeferred(): void {
+    if (this.deferred.length > 0 && !this.isCallingDeferred) this.callDeferred(() => true);
   }
 
   private resume(): void {
@@ -127,7 +160,7 @@ export class HandlerScheduler {
     this.isResuming = true;
     try {
       this.source?.beforeHandlers();
-      this.callDeferred(false);
+      this.callDeferred(this.isNotMeasuring);
       // A queue that is added again comes up again in this loop.
       for (const queue of this.ready) {
         if (!this.isOpen) break;
@@ -138,11 +171,13 @@ export class HandlerScheduler {
     }
   }
 
-  private callDeferred(callsAll: boolean): void {
-    const { deferred, slice } = this;
+  private readonly isNotMeasuring = (): boolean => this.slice.state !== 'measuring';
+
+  private callDeferred(mayGoOn: () => boolean): void {
+    const { deferred } = this;
     this.isCallingDeferred = true;
     try {
-      while (deferred.length > 0 && (callsAll || slice.state !== 'measuring')) {
+      while (deferred.length > 0 && mayGoOn()) {
         const receive = deferred.shift() as (a: unknown, b: unknown) => void;
         receive(deferred.shift(), deferred.shift());
       }

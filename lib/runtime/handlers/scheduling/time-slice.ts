@@ -3,7 +3,7 @@ import type { DatagramNetwork } from '../../network/datagram-network.js';
 /** Handlers yield to the event loop after this long, ms. The last batch can add to it. */
 export const SLICE_MS = 30;
 
-/** If the rest of the process has taken longer since they yielded, they get as long, up to this many ms. */
+/** If the rest of the process keeps taking longer while they yield, they get as long, up to this many ms. */
 const MAX_SLICE_MS = 1_000;
 
 /** A batch ends when its handlers are expected to take this long, ms. */
@@ -20,6 +20,9 @@ const DECAY = 0.8;
 
 /** From this mean time on, handlers cost far more than a wait in a backlog does, ms. */
 const SLOW_HANDLER_MS = 0.1;
+
+/** The time of all handlers so far, ms. Keyed by the network, which the nodes of a process share. */
+const processTotals = new WeakMap<object, { ms: number }>();
 
 /** How long the calls of one handler block the event loop. Until that is known, each one is a batch of its own. */
 export class HandlerCost {
@@ -62,11 +65,18 @@ export class TimeSlice {
   private isAwaitingTurn = false;
   private yieldedAt = 0;
   private turnsYielded = 0;
+  private readonly processTotal: { ms: number };
+  private processTotalAtYield = 0;
+  /** What the rest of the process took the last time, ms. */
+  private lastOthersMs = 0;
 
   constructor(
     private readonly clock: SliceClock,
     private readonly host: SliceHost,
-  ) {}
+  ) {
+    this.processTotal = processTotals.get(clock) ?? { ms: 0 };
+    processTotals.set(clock, this.processTotal);
+  }
 
   /** Call right before a handler. */
   beforeHandler(cost: HandlerCost): void {
@@ -101,6 +111,7 @@ export class TimeSlice {
     this.state = this.usedMs < this.sliceMs ? 'open' : 'yielding';
     this.yieldedAt = now;
     this.turnsYielded = 0;
+    this.processTotalAtYield = this.processTotal.ms;
     this.host.resume();
   };
 
@@ -114,6 +125,7 @@ export class TimeSlice {
       cost.ms = Math.max(blamedMs, DECAY * cost.ms);
     }
     this.usedMs += ms;
+    this.processTotal.ms += ms;
     if (meanMs >= SLOW_HANDLER_MS) this.slowMs += ms;
   }
 
@@ -131,11 +143,19 @@ export class TimeSlice {
     const needsTurn = this.host.hasInput() || this.turnsYielded < 2;
     if (needsTurn && yieldedMs < SLICE_MS) return this.awaitTurn();
     this.state = 'open';
-    this.beginSlice(Math.min(MAX_SLICE_MS, Math.max(SLICE_MS, yieldedMs)));
+    this.beginSlice(this.takeFairShare(yieldedMs));
     // A longer slice holds for this turn only.
     if (this.sliceMs > SLICE_MS) this.awaitTurn();
     this.host.resume();
   };
+
+  /** Neither a single pause counts, nor the handlers of another node, whose slices would grow with this one's. */
+  private takeFairShare(yieldedMs: number): number {
+    const othersMs = yieldedMs - (this.processTotal.ms - this.processTotalAtYield);
+    const ms = Math.min(MAX_SLICE_MS, othersMs, this.lastOthersMs);
+    this.lastOthersMs = othersMs;
+    return Math.max(SLICE_MS, ms);
+  }
 
   private beginSlice(ms: number): void {
     this.sliceMs = ms;

@@ -32,6 +32,8 @@ export interface IncomingGroupEvent {
   drop(): void;
   /** Has another member chosen for it, unless it has begun. @param mayStay whether it stays if there is known to be none. */
   handBack(mayStay?: boolean): void;
+  /** Whether another member could run it now. */
+  readonly hasOtherMember?: boolean;
 }
 
 /** Returns false to refuse the event. Must not throw. */

@@ -316,7 +316,9 @@ export class Lab extends Clock {
       preambles: new Preambles(this.settings, new NodeListeners(console), {}, { onChange() {} }),
       unhandled: { add: pattern => this.unhandled.push(pattern), warnOfRequestHandler() {}, logSkippedOwnHandler() {} },
       backpressure: { add: (_since, _now, describe) => this.waits.push(describe()) },
-      handlerLoad: () => this.load && { waiting: 0, utilization: 0, room: Infinity, ...this.load },
+      handlerLoad: (_origin, lane = '') =>
+        lane === '' ? this.load && { waiting: 0, utilization: 0, room: Infinity, ...this.load } : undefined,
+      handlerScheduler: { whenCaughtUp() {} },
       messageLost: loss => this.losses.push(loss),
       onLoss: loss => this.losses.push(loss),
       isOrdered: () => this.isOrdered,

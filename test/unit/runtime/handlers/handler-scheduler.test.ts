@@ -3,15 +3,16 @@ import { beforeEach, expect, it } from 'vitest';
 import { HandlerScheduler } from '../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
 import { HandlerCost } from '../../../../lib/runtime/handlers/scheduling/time-slice.js';
 
-let now, reactions, turns, scheduler, started, parked, owedMs;
+let clock, now, reactions, turns, scheduler, started, parked, owedMs;
 
 beforeEach(() => {
   [now, owedMs, reactions, turns, started, parked] = [0, 0, [], [], [], []];
-  scheduler = new HandlerScheduler({
+  clock = {
     now: () => now,
     afterReactions: callback => reactions.push(callback),
     endOfTurn: callback => turns.push(callback),
-  });
+  };
+  scheduler = new HandlerScheduler(clock);
 });
 
 function start({ id, cost, ms }) {
@@ -107,4 +108,23 @@ it('a message that arrives on its own does not pass those that await a measureme
   receive({ id: 3, cost, ms: 1 });
   react();
   expect(started).toEqual(upTo(4));
+});
+
+it.each([
+  { others: 'HTTP', starts: [3, 3, 20] },
+  { others: 'another node', starts: [3, 3, 3] },
+])('a slice grows only if the rest of the process keeps taking long: %j', ({ others, starts }) => {
+  const { slice } = new HandlerScheduler(clock);
+  deliver(100, new HandlerCost(), 10);
+  react();
+  const counts = [started.splice(0).length];
+  for (const _ of upTo(2)) {
+    if (others !== 'HTTP') slice.beforeHandler(new HandlerCost());
+    now += 200;
+    if (others !== 'HTTP') slice.afterHandler();
+    react();
+    turn();
+    counts.push(started.splice(0).length);
+  }
+  expect(counts).toEqual(starts);
 });

@@ -342,9 +342,9 @@ describe('handlers', () => {
   it('that are behind are reported every 100 ms, until they have caught up', () => {
     lab.load = { waiting: 200, room: 5 };
     emitter.gossip(1);
-    lab.delivery.receiver.handlersBehind(emitter.id);
+    lab.delivery.receiver.handlersBehind(emitter.id, '');
     emitter.sendEvent(1);
-    lab.delivery.receiver.handlersBehind(emitter.id);
+    lab.delivery.receiver.handlersBehind(emitter.id, '');
     lab.pass(300);
     expect(reports()).toMatchObject(times(4, () => ({ waiting: 200, room: 5, isBusy: true })));
     lab.pass(30_000);
