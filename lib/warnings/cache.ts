@@ -7,9 +7,21 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
       'invalidations.',
     remedy: "Await `node.start()` first. To warm the cache, wait for the node's `ready` event.",
   },
-  GWYH_CACHE_KEY_OBJECT: {
-    cause: 'A key contains `[object Object]`, so calls with different objects share one entry.',
-    remedy: "Build the key from the object's properties, or with `JSON.stringify()`.",
+  GWYH_CACHE_KEY_UNDEFINED: {
+    cause:
+      'A key or tag contains `undefined`, or text such as `[object Object]`. Different calls may then share an entry, ' +
+      "and invalidations may miss theirs. A common cause is `keysOf` on an ORM's result that has no id.",
+    remedy:
+      "Take the id from the method's arguments, await promises, and use an object's properties or `JSON.stringify()`. " +
+      'In `@GwyhCached()`, `tags` receives the result and then the arguments. In `@GwyhInvalidates()`, it receives ' +
+      'only the arguments. If an optional argument is the cause, give it a default or mute this code.',
+  },
+  GWYH_CACHE_KEY_INHERITED: {
+    cause:
+      "Two classes read the same key through one inherited `@GwyhCached()` method, so each can get the other's values.",
+    remedy:
+      'Add what sets the classes apart to the key, such as `this.table`. If they are meant to share entries, move the ' +
+      'method to a provider that both inject, or mute this code.',
   },
   GWYH_CACHE_KEY_PLACEHOLDER: {
     cause:
@@ -17,11 +29,12 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
       'use the same text.',
     remedy: 'Pass a function that builds the key or tag from the arguments.',
   },
-  GWYH_CACHE_TAG_SUSPICIOUS: {
-    cause: 'A tag was built from an object or from `undefined`, so invalidations may miss its entries.',
-    remedy:
-      'Check the parameters of `tags`. In `@GwyhCached()`, it receives the result and then the arguments. In ' +
-      '`@GwyhInvalidates()`, it receives only the arguments.',
+  GWYH_CACHE_MEMORY_HIGH: {
+    cause:
+      "A cache has no `maxBytes`, and a sample shows that its entries take a quarter of Node.js's heap limit. The " +
+      'process may run out of memory before the cache reaches `maxEntries`.',
+    remedy: "Set `maxBytes`, for example to `'64MiB'`.",
+    see: 'cache.md#size',
   },
   GWYH_CACHE_INVALIDATION_FAILED: {
     cause: 'An invalidation could not be sent, so other instances may serve stale values until those expire.',

@@ -23,6 +23,23 @@ export const KEYV_WARNINGS: Entries<'KEYV'> = {
     cause: 'A value was not cached, because its TTL is invalid.',
     remedy: 'Pass the TTL as a number of milliseconds.',
   },
+  GWYH_KEYV_HIDDEN_FIELD: {
+    cause:
+      'A class instance was stored with a field that `@Exclude()` hides. A hit returns a plain object, so ' +
+      '`ClassSerializerInterceptor` puts that field into the response.',
+    remedy:
+      'Cache the result of `instanceToPlain()`, or use `@GwyhCached()`, which keeps classes. If you restore the class ' +
+      'after each read, mute this code.',
+  },
+  GWYH_KEYV_VALUE_NOT_SHARED: {
+    cause:
+      'An instance keeps missing keys that another has set, and does not fill them. The store shares no values, so a ' +
+      'revoked token or a new version number is known only to the instance that set it.',
+    remedy:
+      'Keep such data in a shared store, such as Redis. If one already answers these reads, mute this code. The store ' +
+      'can detect a second store only in a `CacheModule`, with a node from `GwyhModule`.',
+    see: 'keyv-store.md#version-keys',
+  },
   GWYH_KEYV_REPEATED_EVICTIONS: {
     cause: "Stores keep evicting each other's entries, because they set different values for the same key.",
     remedy:

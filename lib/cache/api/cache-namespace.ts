@@ -50,7 +50,9 @@ export class GwyhCacheNamespace {
 
   /** Whether `wrap()` would return a cached value now. */
   has(key: string): boolean {
-    return this.storage.has(slotOf(this.path, checkString('key', key)), idOf(this.path, key));
+    const isHit = this.storage.has(slotOf(this.path, checkString('key', key)), idOf(this.path, key));
+    if (!isHit) this.storage.names.check('key', key);
+    return isHit;
   }
 
   /**
@@ -61,12 +63,13 @@ export class GwyhCacheNamespace {
    * With `confirm`, resolves when every live member has dropped the key, or rejects with a GwyhUnconfirmedError.
    */
   async invalidate(key: string, options?: InvalidateOptions): Promise<void> {
-    await this.publish({ kind: 'key', id: idOf(this.path, checkString('key', key)) }, options);
+    this.storage.names.check('key', checkString('key', key));
+    await this.publish({ kind: 'key', id: idOf(this.path, key) }, options);
   }
 
   /** Like `invalidate()`, for the entries of this namespace that have the tag. */
   async invalidateTag(tag: string, options?: InvalidateOptions): Promise<void> {
-    this.storage.tagWarning.check(checkString('tag', tag));
+    this.storage.names.check('tag', checkString('tag', tag));
     await this.publish({ kind: 'tag', id: idOf(this.path, tag) }, options);
   }
 

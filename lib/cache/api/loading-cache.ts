@@ -1,8 +1,8 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { type CacheSettings, maxLoads, parseShare } from '../base/cache-options.js';
-import { ALL, type Invalidation, quoteKey } from '../base/invalidation.js';
+import { ALL, type Invalidation } from '../base/invalidation.js';
 import { nextSequence } from '../base/moment.js';
-import { TagWarning } from '../base/tag-warning.js';
+import { NameCheck } from '../base/name-check.js';
 import { BusClient } from '../bus/bus-client.js';
 import type { FlushReason } from '../bus/flush-log.js';
 import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
@@ -33,7 +33,7 @@ export class LoadingCache implements Subscriber, LoadParts {
   readonly recent: RecentInvalidations;
   readonly writer: Writer;
   readonly hangWarning: HangWarning;
-  readonly tagWarning: TagWarning;
+  readonly names: NameCheck;
   private readonly loads: SharedLoads;
   private readonly ownLoads: OwnLoads;
   private readonly entries: EntryStore;
@@ -46,7 +46,7 @@ export class LoadingCache implements Subscriber, LoadParts {
   ) {
     this.client = new BusClient(node, settings, this);
     this.hangWarning = new HangWarning(node, this.client);
-    this.tagWarning = new TagWarning(settings.logger);
+    this.names = new NameCheck(settings.logger);
     this.recent = new RecentInvalidations(node.clock, maxLoads(settings), settings.commitLagMs);
     this.entries = new EntryStore(settings, node, this.client, this.recent, this.counters);
     this.ownLoads = new OwnLoads(this, this.entries);
@@ -226,19 +226,11 @@ export class LoadingCache implements Subscriber, LoadParts {
     readSequence: number | undefined,
   ): Promise<LoadOutcome> {
     const { read, scope } = reader;
-    if (read.key.includes('[object Object]')) this.warnOfObjectInKey(read.key);
+    this.names.check('key', read.key);
     if (!this.client.canFill()) return loadAlone(this, read, scope, isWriter ? 'writer' : 'bypass');
     if (!isWriter && scope.transaction === undefined)
       return isChecked ? this.loads.loadOwn(read, scope) : this.loads.load(reader, readSequence);
     if (!isChecked) return this.ownLoads.load(reader, tags);
     return isWriter ? loadAlone(this, read, scope, 'writer') : this.ownLoads.start(reader);
-  }
-
-  private warnOfObjectInKey(key: string): void {
-    this.client.warn(
-      'GWYH_CACHE_KEY_OBJECT',
-      `The cache key ${quoteKey(key)} was built from an object, so calls with different objects get the same value. ` +
-        "Build the key from the object's properties, or with JSON.stringify().",
-    );
   }
 }

@@ -8,8 +8,10 @@ const MAX_OBJECTS = 2 ** 24;
 /**
  * The default `sizeOf`: estimates the memory of a value and of all that it refers to. Runs no getters, and cannot see
  * private fields. Stops counting beyond `limit`.
+ *
+ * @param counted objects to leave out. Those of this value are added.
  */
-export function estimateBytes(value: unknown, limit: number): number {
+export function estimateBytes(value: unknown, limit: number, counted?: Set<object>): number {
   // A Set also iterates over what is added meanwhile, so neither cycles nor depth are a problem.
   const objects = new Set<object>();
   let bytes = 0;
@@ -17,8 +19,9 @@ export function estimateBytes(value: unknown, limit: number): number {
     bytes += SLOT_BYTES;
     if (typeof part === 'string') {
       bytes += HEADER_BYTES + (part.length > limit ? part.length : Buffer.byteLength(part));
-    } else if (typeof part === 'object' && part !== null && !objects.has(part)) {
+    } else if (typeof part === 'object' && part !== null && !(counted ?? objects).has(part)) {
       objects.add(part);
+      counted?.add(part);
       bytes += HEADER_BYTES + (isBinary(part) ? part.byteLength : 0);
     }
   };

@@ -2,6 +2,7 @@ import { type GwyhNode, GwyhOptionsError, optionParsers } from '../../runtime/in
 import type { CacheSettings, LoadSettings } from '../base/cache-options.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
 import { releaseTime } from '../base/expiring-table.js';
+import { HeapWarning } from '../base/heap-warning.js';
 import type { Invalidation } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
 import type { NamedKey } from '../bus/key-warnings.js';
@@ -18,6 +19,7 @@ import type { RecentInvalidations } from './recent-invalidations.js';
 export class EntryStore {
   readonly table: EntryTable;
   private readonly copyWarnings: CopyWarnings;
+  private readonly heapWarning: HeapWarning<Entry>;
 
   constructor(
     readonly settings: CacheSettings,
@@ -29,6 +31,7 @@ export class EntryStore {
     const { maxEntries, maxBytes } = settings;
     this.table = new EntryTable({ maxEntries, maxBytes, node, now: () => performance.now() });
     this.copyWarnings = new CopyWarnings(settings.logger);
+    this.heapWarning = new HeapWarning(this.table, entry => entry.value, settings);
   }
 
   /** A hidden entry is stored and kept like any other, but not served. See `Freshness.hides()`. */
@@ -67,6 +70,7 @@ export class EntryStore {
   set(id: string, entry: Entry, slot = slotOfId(id)): void {
     this.table.set(slot, entry);
     this.client.uncached.recordStored(id);
+    this.heapWarning.recordStored();
   }
 
   /** Counts a loaded value that is not stored. */

@@ -8,7 +8,7 @@ import {
   WRAP_OPTIONS,
 } from '../base/cache-options.js';
 import { idOf, namespaceTag } from '../base/invalidation.js';
-import type { TagWarning } from '../base/tag-warning.js';
+import type { NameCheck } from '../base/name-check.js';
 import { slotOf } from './entry-table.js';
 
 /** A call of `wrap()`. */
@@ -30,7 +30,7 @@ export interface Read {
 
 /** Checks the arguments of `wrap()`, adds the cache's defaults, and turns names into ids. */
 export function parseRead(
-  cache: { readonly settings: CacheSettings; readonly tagWarning: TagWarning },
+  cache: { readonly settings: CacheSettings; readonly names: NameCheck },
   paths: readonly string[],
   key: string,
   loader: () => unknown,
@@ -41,7 +41,7 @@ export function parseRead(
   const { tags = [], inherit = true, revive, ...own } = parseOptions(options, WRAP_OPTIONS);
   const path = paths.at(-1) ?? '';
   const idsOf = (names: readonly string[]): string[] => {
-    for (const name of names) cache.tagWarning.check(name);
+    for (const name of names) cache.names.check('tag', name);
     return names.map(name => idOf(path, name));
   };
   const isComputed = typeof tags === 'function';

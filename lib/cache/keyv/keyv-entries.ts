@@ -18,9 +18,12 @@ import {
 } from '../base/invalidation.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
 import { ExpiringTable, releaseTime } from '../base/expiring-table.js';
+import { HeapWarning } from '../base/heap-warning.js';
+import { NameCheck } from '../base/name-check.js';
 import { type Moment, momentOf } from '../base/moment.js';
 import { OpenFills } from './open-fills.js';
 import { RecentChanges } from './recent-changes.js';
+import { UnfilledMisses } from './unfilled-misses.js';
 import { TaggedTable } from '../base/tagged-table.js';
 import type { Log } from '../../runtime/base/log.js';
 
@@ -60,16 +63,21 @@ export class KeyvEntries implements Subscriber {
   readonly topic = 'keyv';
   namespace: string | undefined;
   onFirstHit: (() => void) | undefined;
+  onFirstMissOrSet: (() => void) | undefined;
   private readonly entries: ExpiringTable<Entry>;
   private readonly fills: TaggedTable<OpenFills>;
   private readonly changes: RecentChanges;
   readonly logger: Log;
   private readonly client: BusClient;
   private readonly counters = new Counters();
+  private readonly names: NameCheck;
+  private readonly heapWarning: HeapWarning<Entry>;
+  private readonly unfilled: UnfilledMisses;
 
   constructor(
     private readonly node: GwyhNode,
     private readonly settings: KeyvSettings,
+    hasSecondStore: () => boolean,
   ) {
     const { maxEntries, maxBytes } = settings;
     this.entries = new ExpiringTable({ maxEntries, maxBytes, node, now: () => Date.now() });
@@ -77,6 +85,9 @@ export class KeyvEntries implements Subscriber {
     this.changes = new RecentChanges(maxLoads(settings), settings.sharedStoreLagMs);
     this.logger = settings.logger;
     this.client = new BusClient(node, settings, this);
+    this.names = new NameCheck(settings.logger);
+    this.heapWarning = new HeapWarning(this.entries, entry => entry.data, settings);
+    this.unfilled = new UnfilledMisses(node.clock, settings.logger, hasSecondStore);
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
@@ -98,6 +109,7 @@ export class KeyvEntries implements Subscriber {
     if (isUseless) fills.restart(momentOf(this.node.clock));
     fills.open(performance.now());
     this.fills.set(id, fills);
+    this.checkMiss(id, key);
     return undefined;
   }
 
@@ -111,7 +123,10 @@ export class KeyvEntries implements Subscriber {
   }
 
   async has(key: string): Promise<boolean> {
-    return (await this.findAfterInput(idOf(this.path, key))) !== undefined;
+    const id = idOf(this.path, key);
+    const isHit = (await this.findAfterInput(id)) !== undefined;
+    if (!isHit) this.checkMiss(id, key);
+    return isHit;
   }
 
   async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
@@ -119,6 +134,7 @@ export class KeyvEntries implements Subscriber {
     const id = idOf(this.path, key);
     const now = this.node.clock.now();
     const { digest, expiresAt = Date.now() + (ttlMs || Infinity) } = readEnvelope(data);
+    this.checkSet(id, key, digest);
     const fills = this.fills.peek(id);
     const mayStore = (fills?.close(performance.now(), digest) ?? true) && !this.client.isBypassing;
     if (fills?.count === 0) this.fills.delete(id);
@@ -140,6 +156,7 @@ export class KeyvEntries implements Subscriber {
 
   async delete(key: string): Promise<boolean> {
     const id = idOf(this.path, key);
+    this.names.check('key', this.withoutNamespace(key));
     const entry = this.findHeld(id);
     if (entry !== undefined) entry.isOverwritten = true;
     await this.client.invalidate({ kind: 'key', id });
@@ -255,6 +272,31 @@ export class KeyvEntries implements Subscriber {
     return namespaceTag(this.path);
   }
 
+  private checkMiss(id: string, key: string): void {
+    const name = this.withoutNamespace(key);
+    this.checkMissOrSet(name);
+    if (this.changes.setByOther(id) !== undefined) this.unfilled.recordMiss(id, name);
+  }
+
+  private checkSet(id: string, key: string, digest: string): void {
+    const name = this.withoutNamespace(key);
+    this.checkMissOrSet(name);
+    this.unfilled.recordSet(id, name, digest, this.changes.setByOther(id)?.spared);
+  }
+
+  private checkMissOrSet(name: string): void {
+    this.onFirstMissOrSet?.();
+    this.onFirstMissOrSet = undefined;
+    // The key of CacheInterceptor is a URL, which the client has built.
+    if (!name.startsWith('/')) this.names.check('key', name);
+  }
+
+  /** The key as the application has written it. Keyv passes on a key that is no string, if it adds no namespace. */
+  private withoutNamespace(key: string): string {
+    const text = String(key);
+    return this.namespace && text.startsWith(`${this.namespace}:`) ? text.slice(this.namespace.length + 1) : text;
+  }
+
   private countFill(isStored: boolean): void {
     this.counters.loads++;
     if (!isStored) this.counters.discardedLoads++;
@@ -267,6 +309,7 @@ export class KeyvEntries implements Subscriber {
     if (bytes <= maxBytes) {
       this.entries.set(id, { ...value, bytes, releaseAt: releaseTime(Date.now(), value.expiresAt) });
       this.client.uncached.recordStored(id);
+      this.heapWarning.recordStored();
       return true;
     }
     this.client.uncached.recordUnstored('size', { id, key: value.key }, `it takes more than ${maxBytes} bytes`);

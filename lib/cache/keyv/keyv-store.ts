@@ -8,6 +8,7 @@ import {
   withDefaults,
   withLog,
 } from '../base/cache-options.js';
+import { HiddenFields } from './hidden-fields.js';
 import { KeyvEntries } from './keyv-entries.js';
 import { useQuickDeserializer } from './quick-deserializer.js';
 import { internalsOf } from '../../runtime/node-internals.js';
@@ -62,15 +63,12 @@ export class GwyhKeyvStore extends EventEmitter {
       ...common
     } = parseOptions(options, KEYV_OPTIONS);
     const settings = withDefaults(node, common);
-    this.entries = new KeyvEntries(node, {
-      ...withLog(node, settings),
-      invalidateOnSet,
-      sharedStoreLagMs,
-      maxBytes,
-      partitionTtlMs,
-    });
+    const entrySettings = { ...withLog(node, settings), invalidateOnSet, sharedStoreLagMs, maxBytes, partitionTtlMs };
+    this.entries = new KeyvEntries(node, entrySettings, () => hasSecondStore(node, this));
+    const hiddenFields = new HiddenFields(entrySettings.logger);
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });
     useQuickDeserializer(this.keyv);
+    hiddenFields.watch(this.keyv);
     this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));
     this.hooks = this.keyv.hooks;
     this.stats = this.keyv.stats;
@@ -79,6 +77,7 @@ export class GwyhKeyvStore extends EventEmitter {
       get: () => {
         this.caller ??= 'keyv5';
         this.entries.onFirstHit = () => findWrappers(node, this).forEach(useQuickDeserializer);
+        this.entries.onFirstMissOrSet = () => findWrappers(node, this).forEach(keyv => hiddenFields.watch(keyv));
         return ITERABLE_DIALECT;
       },
     });
@@ -234,7 +233,17 @@ function findModuleTtl(node: GwyhNode, store: GwyhKeyvStore): number | string | 
 /** The Keyvs around the store in the application's cache managers. `@nestjs/cache-manager` 3 always creates one. */
 function findWrappers(node: GwyhNode, store: GwyhKeyvStore): Keyv[] {
   const listed = (internalsOf(node).listProviders?.() ?? []).flatMap(storesOf);
-  return listed.filter((each): each is Keyv => isProxyOf(ownValue(ownValue(each, 'opts'), 'store'), store));
+  return listed.filter((each): each is Keyv => isWrapperOf(each, store));
+}
+
+/** Whether a cache manager of the application lists the store together with another, such as Redis. */
+function hasSecondStore(node: GwyhNode, store: GwyhKeyvStore): boolean {
+  const lists = (internalsOf(node).listProviders?.() ?? []).map(storesOf);
+  return lists.some(list => list.length > 1 && list.some(each => isProxyOf(each, store) || isWrapperOf(each, store)));
+}
+
+function isWrapperOf(candidate: unknown, store: GwyhKeyvStore): boolean {
+  return isProxyOf(ownValue(ownValue(candidate, 'opts'), 'store'), store);
 }
 
 function storesOf(provider: unknown): unknown[] {

@@ -95,10 +95,16 @@ export class RecentChanges {
   /** The ids that were last set by a member outside `except`. That member may have evicted them since. */
   idsSetByOthers(except: ReadonlySet<MemberId>): string[] {
     return [...this.histories.keys()].filter(id => {
-      const { latest } = this.histories.peek(id)!;
-      if (latest?.from === undefined || latest.spared === undefined) return false;
-      return latest.at >= this.histories.clearedAt && !except.has(latest.from);
+      const from = this.setByOther(id)?.from;
+      return from !== undefined && !except.has(from);
     });
+  }
+
+  /** The last change of a key, if that was a `set()` of another store. */
+  setByOther(id: string): Change | undefined {
+    const latest = this.histories.peek(id)?.latest;
+    if (latest?.from === undefined || latest.spared === undefined) return undefined;
+    return latest.at >= this.histories.clearedAt ? latest : undefined;
   }
 
   private historyOf(id: string): History {

@@ -9,6 +9,7 @@ import {
 } from '../base/cache-options.js';
 import { beginWrite } from '../api/cache-namespace.js';
 import { warnOfKeyvStore, warnOfPlaceholders } from './decorator-warnings.js';
+import { InheritedReads } from './inherited-reads.js';
 import { type Call, decorateMethod, type Method } from './method-decoration.js';
 
 /* oxlint-disable typescript/no-explicit-any -- a decorator's options cannot infer the types of the method below it */
@@ -115,6 +116,7 @@ export function GwyhCached<Args extends unknown[] = any[]>(
     // On an instance, this property belongs to the last override of the method that is cached.
     const marker = Symbol.for(`nestjs-gwyh.cached.${String(name)}`);
     const own: CachedMethod = { keyOf, overridden: (prototype as Marked)[marker] };
+    const inheritedReads = new InheritedReads(prototype.constructor);
     const read = (call: Call): Promise<unknown> => {
       const { cache, instance, args, proceed } = call;
       const callKey = keyOf.apply(instance, args) as string;
@@ -122,6 +124,7 @@ export function GwyhCached<Args extends unknown[] = any[]>(
       for (let each = (instance as Marked)[marker]; each !== undefined && each !== own; each = each.overridden) {
         if (each.keyOf.apply(instance, args) === callKey) return proceed();
       }
+      inheritedReads.record(call, callKey);
       return cache.wrap(callKey, proceed, optionsOf(call));
     };
     decorateMethod('@GwyhCached()', [prototype, name, descriptor], read, call => warnOfPlaceholders(call, key, tags));

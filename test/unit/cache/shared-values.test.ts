@@ -104,7 +104,7 @@ it.each([
   ['a long list', 1, (cache, key) => cache.wrap(key, () => Array(99).fill({}), { tags: shop => [`shop:${shop}`] })],
   ['undefined', 1, (cache, key) => cache.wrap(key, () => 1, { tags: ['shop:undefined'] })],
   ['undefined, in an invalidation', 1, cache => cache.namespace('n').invalidateTag('shop:undefined')],
-  ['other text', 0, (cache, key) => cache.wrap(key, () => 1, { tags: ['undefined:7', 'object'] })],
+  ['other text', 0, (cache, key) => cache.wrap(key, () => 1, { tags: ['undefinedFields:7', 'object'] })],
 ])('a tag that was built from %s draws %i warnings', async (_name, count, use) => {
   const { a, warnings } = await startPair();
   for (const key of ['one', 'two']) await use(a, key);

@@ -1,0 +1,92 @@
+import { getHeapStatistics } from 'node:v8';
+import type { Log } from '../../runtime/base/log.js';
+import { estimateBytes } from './estimate-bytes.js';
+import type { Tagged, TaggedTable } from './tagged-table.js';
+
+const MIB = 2 ** 20;
+
+/** The part of the heap limit that the entries may take. The limit includes the young generation, where none stays. */
+const HEAP_SHARE = 1 / 4;
+
+const STORES_PER_CHECK = 16;
+
+/** The entries are sampled again once this part of them is new, or the heap has grown by this part of its limit. */
+const RESAMPLE_SHARE = 1 / 10;
+
+const MIN_SAMPLES = 4;
+const MAX_SAMPLES = 32;
+const ENTRIES_PER_SAMPLE = 100;
+
+/** A value is measured up to this multiple of the average size that draws the warning, which bounds the work. */
+const MAX_SIZE_FACTOR = 4;
+
+/** Warns once if the entries of a cache without `maxBytes` fill much of the heap. Reads no value while the heap is small. */
+export class HeapWarning<Row extends Tagged> {
+  private isWatching: boolean;
+  private storesSinceSample = 0;
+  private highestSampledHeap = 0;
+  private readonly logger: Log;
+
+  constructor(
+    private readonly table: TaggedTable<Row>,
+    private readonly valueOfRow: (row: Row) => unknown,
+    { maxBytes, logger }: { readonly maxBytes: number | undefined; readonly logger: Log },
+  ) {
+    this.logger = logger;
+    this.isWatching = maxBytes === undefined && !logger.isMuted('GWYH_CACHE_MEMORY_HIGH');
+  }
+
+  recordStored(): void {
+    if (!this.isWatching || ++this.storesSinceSample % STORES_PER_CHECK !== 0) return;
+    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+    const threshold = HEAP_SHARE * limit;
+    if (used < threshold) return;
+    const hasNewEntries = this.storesSinceSample >= RESAMPLE_SHARE * this.table.size;
+    const hasGrown = used >= this.highestSampledHeap + RESAMPLE_SHARE * limit;
+    if (!hasNewEntries && !hasGrown) return;
+    this.storesSinceSample = 0;
+    this.highestSampledHeap = Math.max(this.highestSampledHeap, used);
+    const bytes = this.estimateTotal(threshold);
+    if (bytes >= threshold) this.warn(Math.min(bytes, used), limit);
+  }
+
+  private estimateTotal(threshold: number): number {
+    const { size } = this.table;
+    const [first, ...others] = this.sampleValues();
+    if (others.length < MIN_SAMPLES) return 0;
+    const maxBytes = (MAX_SIZE_FACTOR * threshold) / size;
+    const counted = new Set<object>();
+    const measure = (value: unknown): number => Math.min(maxBytes, estimateBytes(value, maxBytes, counted));
+    try {
+      // The first value absorbs what all of them share, such as an ORM's metadata.
+      measure(first);
+      return (size * others.reduce<number>((sum, value) => sum + measure(value), 0)) / others.length;
+    } catch {
+      // A proxy may refuse inspection.
+      return 0;
+    }
+  }
+
+  /** Spread evenly from the most to the least recently used entry. */
+  private sampleValues(): unknown[] {
+    const { table } = this;
+    const count = 1 + Math.min(MAX_SAMPLES, Math.max(MIN_SAMPLES, table.size / ENTRIES_PER_SAMPLE));
+    const step = Math.max(1, Math.floor(table.size / count));
+    const values: unknown[] = [];
+    let index = 0;
+    for (const id of table.ids('key')) {
+      if (index++ % step === 0) values.push(this.valueOfRow(table.peek(id)!));
+    }
+    return values;
+  }
+
+  private warn(bytes: number, limit: number): void {
+    this.isWatching = false;
+    this.logger.warn(
+      'GWYH_CACHE_MEMORY_HIGH',
+      `The cache's ${this.table.size} entries take about ${Math.round(bytes / MIB)} MiB, and the heap limit is ` +
+        `${Math.round(limit / MIB)} MiB. Nothing limits their size, so the process may run out of memory. ` +
+        'Set "maxBytes", for example to "64MiB".',
+    );
+  }
+}

@@ -1,0 +1,304 @@
+import { syncBuiltinESMExports } from 'node:module';
+import v8 from 'node:v8';
+import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
+import { Test } from '@nestjs/testing';
+import { createCache } from 'cache-manager';
+import { Exclude, Expose, instanceToPlain } from 'class-transformer';
+import { Keyv } from 'keyv';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { GwyhCached, GwyhCacheModule, GwyhInvalidates, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { createTestCluster } from '../../../lib/testing/index.js';
+import { startCaches, startPair } from '../../support/nodes/cache-cluster.js';
+
+const TOKEN = 'f3A9c81bD04e77aa19Bc55d2';
+
+const warning = (code, text = '') => expect.stringMatching(new RegExp(`${text}.*\\[${code}\\]$`));
+
+function record() {
+  const warnings = [];
+  return { warnings, logger: { log() {}, warn: line => warnings.push(line), error: line => warnings.push(line) } };
+}
+
+async function startApps(size, createModule, providers = []) {
+  const { warnings, logger } = record();
+  const cluster = await createTestCluster(size, () =>
+    Test.createTestingModule({ imports: [GwyhModule.forRoot({ logger }), createModule()], providers }).compile(),
+  );
+  onTestFinished(() => cluster.close());
+  return { cluster, warnings, apps: cluster.apps, app: cluster.apps[0] };
+}
+
+const withStores = storesOf => () =>
+  CacheModule.registerAsync({ inject: [GwyhNode], useFactory: node => ({ stores: storesOf(node) }) });
+
+async function startStores(options = {}) {
+  const { warnings, logger } = record();
+  const create = node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node, { logger, ...options }))] });
+  const { caches, settle, deployment } = await startCaches(2, create);
+  return { a: caches[0], b: caches[1], warnings, settle, pass: ms => deployment.pass(ms) };
+}
+
+describe('a key that was built from a wrong value', () => {
+  const CODE = 'GWYH_CACHE_KEY_UNDEFINED';
+
+  it.each([
+    ['wrap', startPair],
+    ['has', startPair],
+    ['invalidate', startPair],
+    ['invalidateTag', startPair],
+    ['get', startStores],
+    ['set', startStores],
+    ['del', startStores],
+  ])('draws one warning for each prefix in %s()', async (method, start) => {
+    const { a, warnings } = await start();
+    const second = { wrap: () => 1, set: 1 }[method];
+    for (const key of ['book:1', 'book:undefined', 'book:2:undefined', 'shop:undefined']) await a[method](key, second);
+    expect(warnings).toEqual([warning(CODE, '"book:undefined".*mutedWarnings'), warning(CODE, '"shop:undefined"')]);
+  });
+
+  it.each([
+    ['undefined:7', 1],
+    ['user-undefined-posts', 1],
+    ['userundefined', 1],
+    [`user:${Promise.resolve()}`, 1],
+    [`user:${new Map()}`, 1],
+    ['undefinedFields:7', 0],
+    ['isUndefined', 0],
+    ['user:null', 0],
+    ['search:[object storage]', 0],
+    [`list:${JSON.stringify({ page: undefined })}`, 0],
+  ])('%s draws %i warnings', async (key, count) => {
+    const { a, warnings } = await startPair();
+    await a.wrap(key, () => 1);
+    expect(warnings).toEqual(Array(count).fill(warning(CODE)));
+  });
+
+  it('is logged without its secret', async () => {
+    const { a, warnings } = await startPair();
+    await a.invalidate(`session:${TOKEN}:undefined`);
+    expect(warnings).toEqual([expect.not.stringContaining(TOKEN.slice(4))]);
+  });
+
+  it("is ignored in a client's URL, but not in its invalidation", async () => {
+    const { a, warnings } = await startStores();
+    await a.wrap('/books/undefined', () => 1);
+    expect(warnings).toEqual([]);
+    await a.del('/books/undefined');
+    expect(warnings).toEqual([warning(CODE)]);
+  });
+
+  it('is noticed in keysOf', async () => {
+    class Books {
+      @GwyhInvalidates({ keysOf: book => [`book:${book.id}`] })
+      async save(result) {
+        return result;
+      }
+    }
+    const { app, warnings } = await startApps(1, () => GwyhCacheModule.forRoot(), [Books]);
+    await app.get(Books).save({ id: 1 });
+    await app.get(Books).save({ affected: 1 });
+    expect(warnings).toEqual([warning(CODE, '"book:undefined"')]);
+  });
+});
+
+async function startSubclasses(key, size = 1) {
+  class Rows {
+    @GwyhCached({ key })
+    async find(_id) {
+      return this.table;
+    }
+  }
+  class Users extends Rows {
+    table = 'users';
+  }
+  class Orders extends Rows {
+    table = 'orders';
+  }
+  return { Users, Orders, ...(await startApps(size, () => GwyhCacheModule.forRoot(), [Users, Orders])) };
+}
+
+describe('an inherited cached method', () => {
+  const CODE = 'GWYH_CACHE_KEY_INHERITED';
+
+  it.each([0, 10_500])('warns once if two classes read one entry, after %i other calls', async calls => {
+    const { app, Users, Orders, warnings } = await startSubclasses(id => `row:${TOKEN}:${id}`);
+    const [users, orders] = [app.get(Users), app.get(Orders)];
+    for (let i = 0; i < calls; i++) await users.find('other');
+    for (let id = 0; id < (calls === 0 ? 2 : 500); id++) await Promise.all([users.find(id), orders.find(id)]);
+    expect(warnings).toEqual([warning(CODE, '^Users and Orders .*Rows.find')]);
+    expect(warnings[0]).not.toContain(TOKEN);
+  });
+
+  it('does not warn if the key names the table', async () => {
+    const { app, Users, Orders, warnings } = await startSubclasses(function (id) {
+      return `${this.table}:${id}`;
+    });
+    expect([await app.get(Users).find(1), await app.get(Orders).find(1), warnings]).toEqual(['users', 'orders', []]);
+  });
+
+  it('does not warn of two caches, or of two objects of one class', async () => {
+    const { apps, Users, Orders, warnings } = await startSubclasses(id => `row:${id}`, 2);
+    const users = apps[0].get(Users);
+    const proxy = new Proxy(users, { get: (target, name) => (name === 'constructor' ? () => {} : target[name]) });
+    for (const each of [users, proxy, Object.create(users), apps[1].get(Orders)]) await each.find(1);
+    expect(warnings).toEqual([]);
+  });
+});
+
+const longText = () => 'x'.repeat(10_000);
+
+/** A quarter of this heap holds about 100 long texts. */
+function fakeHeap(used) {
+  const spy = vi.spyOn(v8, 'getHeapStatistics').mockReturnValue({ used_heap_size: used, heap_size_limit: 4e6 });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+}
+
+describe('entries without maxBytes', () => {
+  const CODE = 'GWYH_CACHE_MEMORY_HIGH';
+  const shared = { schema: Array.from({ length: 100 }, longText) };
+
+  it.each([
+    ['GwyhCache', startPair],
+    ['GwyhKeyvStore', startStores],
+  ])('of %s draw one warning when they take a quarter of the heap', async (_name, start) => {
+    const { a, warnings } = await start();
+    fakeHeap(1e6);
+    for (let i = 0; i < 96; i++) await a.wrap(`${i}`, longText);
+    expect(warnings).toEqual([]);
+    for (let i = 96; i < 200; i++) await a.wrap(`${i}`, longText);
+    expect(warnings).toEqual([warning(CODE, '112 entries.*"maxBytes"')]);
+  });
+
+  it.each([
+    ['maxBytes is set', { maxBytes: '1GiB' }, 2e6, longText],
+    ['maxEntries keeps them small', { maxEntries: 50 }, 2e6, longText],
+    ['they share a large object', {}, 2e6, () => ({ shared })],
+    ['they are outside the heap', {}, 1e6 - 1, () => Buffer.alloc(10_000)],
+  ])('draw no warning if %s', async (_name, options, used, load) => {
+    const { a, warnings } = await startPair(options);
+    fakeHeap(used);
+    for (let i = 0; i < 200; i++) await a.wrap(`${i}`, load);
+    expect(warnings).toEqual([]);
+  });
+});
+
+describe('GwyhKeyvStore and @Exclude()', () => {
+  class Account {
+    name = 'a';
+    @Exclude() hash = TOKEN;
+  }
+  class Admin extends Account {}
+  @Exclude()
+  class Card {
+    @Expose() name = 'a';
+    pin = 1;
+  }
+  class Book {
+    @Exclude({ toClassOnly: true }) id = 1;
+  }
+  class Safe extends Account {
+    toJSON() {
+      return instanceToPlain(this);
+    }
+  }
+
+  it.each([
+    ['itself', node => [new GwyhKeyvStore(node)]],
+    ['in a Keyv', node => [new Keyv(new GwyhKeyvStore(node))]],
+  ])('the store %s warns once of each class whose hidden field it keeps', async (_name, storesOf) => {
+    const { app, warnings } = await startApps(1, withStores(storesOf));
+    const harmless = [
+      new Book(),
+      new Safe(),
+      instanceToPlain(new Account()),
+      Object.assign(new Account(), { hash: undefined }),
+      Object.assign(new Card(), { pin: undefined }),
+    ];
+    const values = [{ page: [new Admin()] }, ...harmless, new Admin(), new Card()];
+    for (const [i, value] of values.entries()) await app.get(CACHE_MANAGER).wrap(`${i}`, () => value);
+    await vi.waitUntil(() => warnings.length >= 2);
+    const code = 'GWYH_KEYV_HIDDEN_FIELD';
+    expect(warnings).toEqual([warning(code, '"Admin".*"hash"'), warning(code, '"Card".*"pin"')]);
+    expect(warnings.join()).not.toContain(TOKEN);
+  });
+});
+
+describe('misses of keys that another instance has set', () => {
+  const CODE = 'GWYH_KEYV_VALUE_NOT_SHARED';
+  const keys = Array.from({ length: 10 }, (_, i) => `revoked:${i}:${TOKEN}`);
+
+  async function setOnA(options) {
+    const stores = await startStores(options);
+    for (const key of keys) await stores.a.set(key, true);
+    await stores.settle();
+    return stores;
+  }
+
+  async function missAll({ b, pass }, { count = 10, waitMs = 20_000, meanwhile } = {}) {
+    for (const key of keys.slice(0, count)) await b.get(key);
+    await meanwhile?.();
+    await pass(waitMs);
+    await b.get(keys[9]);
+  }
+
+  it('draw one warning, without the secret, if ten are not filled within 20 s', async () => {
+    const stores = await setOnA();
+    await missAll(stores);
+    expect(stores.warnings).toEqual([warning(CODE, '"revoked:9:')]);
+    await missAll(stores);
+    expect(stores.warnings).toEqual([expect.not.stringContaining(TOKEN)]);
+  });
+
+  it('draw a warning for a version key, which this instance counts up too', async () => {
+    const { a, b, settle, pass, warnings } = await startStores();
+    for (const cache of [a, b, a]) {
+      await cache.set('version', Math.random());
+      await settle();
+      for (let i = 0; i < 10; i++) await b.get('version');
+    }
+    await pass(20_000);
+    await b.get('version');
+    expect(warnings).toEqual([warning(CODE, '"version"')]);
+  });
+
+  it.each([
+    ['they are fewer', () => ({ count: 9 })],
+    ['their loads may still run', () => ({ waitMs: 19_000 })],
+    ['one is filled', ({ b }) => ({ meanwhile: () => b.set(keys[0], 'other') })],
+    ['a fill was overtaken', ({ b }) => ({ meanwhile: () => b.del(keys[0]).then(() => b.set(keys[0], true)) })],
+    ['the keys were deleted', ({ b }) => b.mdel(keys).then(() => ({}))],
+    ['the store was cleared', ({ b }) => b.clear().then(() => ({}))],
+  ])('draw no warning if %s', async (_name, prepare) => {
+    const stores = await setOnA();
+    await missAll(stores, await prepare(stores));
+    expect(stores.warnings).toEqual([]);
+  });
+
+  it.each([
+    [2, 1],
+    [3, 0],
+  ])('after %i fills with the same values, a failing loader draws %i warnings', async (fills, count) => {
+    const stores = await setOnA();
+    for (const key of keys.slice(0, fills)) await stores.b.wrap(key, () => true);
+    await missAll(stores, { meanwhile: () => missAll(stores, { waitMs: 0 }) });
+    expect(stores.warnings).toHaveLength(count);
+  });
+
+  it.each([
+    ['a shared store behind it', 0, [new Keyv()]],
+    ['no other store', 1, []],
+  ])('in a CacheModule with %s draw %i warnings', async (_name, count, others) => {
+    const createModule = withStores(node => [new GwyhKeyvStore(node), ...others]);
+    const { apps, cluster, warnings } = await startApps(2, createModule);
+    const [a, b] = apps.map(app => app.get(CACHE_MANAGER));
+    for (const key of keys) await a.set(key, true);
+    await cluster.settle();
+    await missAll({ b, pass: ms => cluster.network.run(ms) });
+    expect(warnings).toHaveLength(count);
+  });
+});
