@@ -31,6 +31,7 @@ import { deferNode, type GwyhTransportOptions, isNode, resolveStandalone } from 
 import type { GwyhClientOptions } from './gwyh.client-options.js';
 import { ClientConnection } from './client-connection.js';
 import { MessageEncoder, type Packet, type RequestPacket } from './message-encoder.js';
+import { findUnusedOverrides } from '../internals/unused-overrides.js';
 import { EventSender } from './event-sender.js';
 import type { Log } from '../../runtime/base/log.js';
 import { logOf } from '../../runtime/node-internals.js';
@@ -77,13 +78,7 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
       logger = createLog(settings.logger, settings.node, process.env);
     }
     const { requests, payloads, expectedGroups = {} } = readOptions(CLIENT_OPTIONS, options, process.env);
-    if (new.target.prototype.dispatchEvent !== GwyhClientProxy.prototype.dispatchEvent) {
-      logger.warn(
-        'GWYH_MODULE_OVERRIDE_UNUSED',
-        'A subclass of GwyhClientProxy overrides dispatchEvent(), which emit() does not call on this transport. ' +
-          'Override emit() instead, or call interceptEmit(), which also covers the clients for one service.',
-      );
-    }
+    warnOfOverrides(new.target.prototype, logger);
     const expected = listExpectations(expectedGroups, pattern => this.normalizePattern(pattern as MsPattern));
     // oxlint-disable-next-line no-underscore-dangle -- the name is Nest's
     this.connection = new ClientConnection(getNode, this._status$, () => this.connect(), expected);
@@ -334,4 +329,16 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
     dispatchHook(packet);
     return this.events.send(packet.pattern, packet.data, packet.metadata, target);
   }
+}
+
+function warnOfOverrides(prototype: object, logger: Log): void {
+  const entryPoints = ['emit', 'send', 'connect', 'close', 'on', 'unwrap'];
+  const unused = findUnusedOverrides(prototype, { nestClass: ClientProxy, ownClass: GwyhClientProxy, entryPoints });
+  if (unused.length === 0) return;
+  logger.warnOfSetup(
+    'GWYH_MODULE_OVERRIDE_UNUSED',
+    `A subclass of GwyhClientProxy overrides ${unused.join('(), ')}(), which this transport does not call. ` +
+      'Override emit() or send() instead, set the option "serializer", or call interceptEmit(), which also covers the ' +
+      'clients for one service.',
+  );
 }

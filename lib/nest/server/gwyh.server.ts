@@ -24,6 +24,7 @@ import type { GwyhServerOptions } from '../options/gwyh.server-options.js';
 import { EventDispatcher } from './events/event-dispatcher.js';
 import { parseRetries, type Retries } from './events/retries.js';
 import { encloseHandlers } from '../internals/handler-calls.js';
+import { findUnusedOverrides } from '../internals/unused-overrides.js';
 import { internalsOf, logOf } from '../../runtime/node-internals.js';
 import type { Log } from '../../runtime/base/log.js';
 
@@ -280,8 +281,9 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   private async open(): Promise<void> {
     if (!this.servesRequests && this.requestHandlers.patterns.length > 0) this.warnOfMessagePatterns();
-    if ((Object.getPrototypeOf(this) as GwyhServer).handleEvent !== GwyhServer.prototype.handleEvent)
-      this[WARNINGS].checkOverride(this.hasHooks);
+    // Only plain events pass through handleEvent(), and only with processing hooks.
+    const bypassed = this.hasHooks && !this[WARNINGS].hasGroupHandler ? [] : ['handleEvent'];
+    warnOfOverrides(Object.getPrototypeOf(this), bypassed, this[LOG]);
     for (const [code, message] of this[WARNINGS].messages(this[DEFAULT_RETRIES])) this[LOG].warn(code, message);
     try {
       this.events.start();
@@ -349,4 +351,15 @@ function createOwnNode(options: GwyhTransportOptions): [GwyhNode, GwyhServerOpti
     throw new GwyhOptionsError('handlers', settings.handlers, fix);
   }
   return [createNode(settings.node), settings];
+}
+
+function warnOfOverrides(prototype: object, bypassed: readonly string[], logger: Log): void {
+  const entryPoints = ['addHandler', 'getHandlers', 'listen', 'close', 'on', 'unwrap'];
+  const unused = findUnusedOverrides(prototype, { nestClass: Server, ownClass: GwyhServer, entryPoints, bypassed });
+  if (unused.length === 0) return;
+  logger.warnOfSetup(
+    'GWYH_MODULE_OVERRIDE_UNUSED',
+    `A subclass of GwyhServer overrides ${unused.join('(), ')}(), which messages skip on their way to the handlers. ` +
+      'Override addHandler() instead and wrap each handler there, set the option "deserializer", or use an interceptor.',
+  );
 }

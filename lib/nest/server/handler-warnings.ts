@@ -24,8 +24,7 @@ export class HandlerWarnings {
   private readonly typoWarnings = new Set<string>();
   /** Patterns such as `undefined.created` or `{"cmd":undefined}`. */
   private readonly incompletePatterns = new Set<string>();
-  private hasGroupHandler = false;
-  private skipsOverride = false;
+  hasGroupHandler = false;
 
   /** Throws if the normalized pattern is missing altogether. */
   checkDefined(pattern: string | null | undefined, nameHandler: () => string | undefined): void {
@@ -56,11 +55,6 @@ export class HandlerWarnings {
         `Gwyh ignores ${describeValue(given)} in the extras of ${describeValue(pattern)}. Did you mean "${meant}"?`,
       );
     }
-  }
-
-  /** Call if a subclass overrides `handleEvent()`. Only plain events pass through it, and only with processing hooks. */
-  checkOverride(hasHooks: boolean): void {
-    this.skipsOverride = !hasHooks || this.hasGroupHandler;
   }
 
   /** @param defaults the server's retries. */
@@ -94,13 +88,6 @@ export class HandlerWarnings {
       ];
     }
     for (const message of this.typoWarnings) yield ['GWYH_HANDLER_OPTION_MISSPELLED', message];
-    if (this.skipsOverride) {
-      yield [
-        'GWYH_MODULE_OVERRIDE_UNUSED',
-        'A subclass of GwyhServer overrides handleEvent(), but events reach their handlers without it. ' +
-          'Override addHandler() instead and wrap each handler there, or use an interceptor.',
-      ];
-    }
     const hasRetries = defaults.attempts > 1 || defaults.backoff !== undefined;
     // An application without event handlers may share its options with the workers.
     if (hasRetries && !this.hasGroupHandler && this.plainPatterns.size > 0) {
