@@ -24,6 +24,7 @@ import { afterBoth } from './delivery/pacing/pacer.js';
 import { needsIpv6 } from './network/discovery/default-host.js';
 import { describeLink, type LinkInfo } from './members/link-info.js';
 import { warnOfOtherProjects } from './requests/status/project-warning.js';
+import { warnOfJoinedTests } from './requests/status/test-worker-warning.js';
 import type { GwyhLogger } from './base/logger.js';
 import type { MemberInfo } from './members/member-info.js';
 import type { BroadcastListener, BroadcastOptions, MemberEventName } from './listeners/node-listeners.js';
@@ -124,6 +125,7 @@ export class GwyhNode {
     });
     this.statusService = new StatusService(this, this[INTERNALS], this.settings, () => this.engine);
     warnOfOtherProjects(this, this[INTERNALS], this.settings);
+    warnOfJoinedTests(this, this.settings);
   }
 
   /**

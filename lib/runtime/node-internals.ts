@@ -61,6 +61,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     connectivity: undefined,
     wasListConfirmed: true,
     isEnding: false,
+    hasKeys: false,
     distinguishingScript: undefined,
     emitEvent: (_pattern, payload, options) => mock.broadcast(payload, options),
     emitToService: (_target, _pattern, payload, options) => mock.broadcast(payload, options),

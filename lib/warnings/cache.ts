@@ -1,6 +1,30 @@
 import type { Entries } from './entry.js';
 
 export const CACHE_WARNINGS: Entries<'CACHE'> = {
+  GWYH_CACHE_ORM_UNLISTED: {
+    cause:
+      'The application uses TypeORM, Prisma, Drizzle, MikroORM or Mongoose, but the cache has neither ' +
+      '`transactions` nor `commitLagMs`. A read before a commit can keep the old row cached until its TTL.',
+    remedy:
+      'List the ORM in the `transactions` option of `GwyhCacheModule`. If no transaction writes cached rows, ' +
+      'confirm that with `transactions: []`.',
+    see: '../guides/orms.md',
+  },
+  GWYH_CACHE_IMPORTED_TWICE: {
+    cause:
+      '`GwyhCacheModule` is configured more than once. Each import is global, so the order of the imports decides ' +
+      'which options a module gets.',
+    remedy:
+      'Call `forRoot()` or `forRootAsync()` once, in the root module. Pass options such as `ttlMs` to ' +
+      '`@GwyhCached()` or `wrap()`, or provide a second cache with `new GwyhCache()`.',
+    see: 'cache.md#creating-a-cache',
+  },
+  GWYH_CACHE_ROUTE_USES_RES: {
+    cause:
+      'A route has `@GwyhCached()`, but sends its response through `@Res()`. A request that is served from the ' +
+      'cache, or shares a load, skips the method and gets no response.',
+    remedy: 'Return the body from the method, or cache the service method that it calls.',
+  },
   GWYH_CACHE_NODE_NOT_STARTED: {
     cause:
       'The cache was used before its node had started. It stores nothing until then, because it could not receive ' +

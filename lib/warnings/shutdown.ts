@@ -1,6 +1,12 @@
 import type { Entries } from './entry.js';
 
 export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
+  GWYH_SHUTDOWN_HOOKS_DISABLED: {
+    cause:
+      'The application serves HTTP and has a cluster key, but nothing listens for SIGTERM. Each deploy looks like a ' +
+      'crash to the other instances, and the last events and invalidations can be lost.',
+    remedy: 'Call `app.enableShutdownHooks()` in `main.ts`, or call `app.close()` in your own signal handler.',
+  },
   GWYH_SHUTDOWN_HANDLERS_RUNNING: {
     cause:
       'Handlers or `@OnGwyhUndelivered()` methods were still running when the grace period ended. The shutdown ' +

@@ -98,6 +98,7 @@ const NEST_LAYERS = [
   'server/events',
   'server/requests',
   'server',
+  'setup',
   'module',
 ].map(folder => posix.join('nest', folder));
 
@@ -308,6 +309,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/base/mask-key.ts',
       'runtime/base/options-providers.ts',
       'runtime/base/reserved-names.ts',
+      'runtime/base/setup-marks.ts',
       'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
       'runtime/network/wait-limit.ts',

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
+import { KEYV_STORE } from '../../runtime/base/setup-marks.js';
 import {
   type GwyhKeyvStoreOptions,
   KEYV_OPTIONS,
@@ -81,6 +82,7 @@ export class GwyhKeyvStore extends EventEmitter {
         return ITERABLE_DIALECT;
       },
     });
+    Object.defineProperty(this, KEYV_STORE, { value: true });
     return new Proxy(this, {
       // CacheModule tests for a Keyv with `in`, and wraps what fails the test.
       has: (store, key) => (key === 'stats' ? store.beginActingAsKeyv(node) : key in store),

@@ -1,4 +1,5 @@
 import { GwyhError, GwyhOptionsError, parseOptions } from '../../runtime/index.js';
+import { cachedMethodMark } from '../../runtime/base/setup-marks.js';
 import {
   INVALIDATE_OPTIONS,
   type InvalidateOptions,
@@ -114,7 +115,7 @@ export function GwyhCached<Args extends unknown[] = any[]>(
 
   return (prototype: object, name: string | symbol, descriptor: PropertyDescriptor) => {
     // On an instance, this property belongs to the last override of the method that is cached.
-    const marker = Symbol.for(`nestjs-gwyh.cached.${String(name)}`);
+    const marker = cachedMethodMark(name);
     const own: CachedMethod = { keyOf, overridden: (prototype as Marked)[marker] };
     const inheritedReads = new InheritedReads(prototype.constructor);
     const read = (call: Call): Promise<unknown> => {

@@ -60,6 +60,15 @@ export function singletonsWithToken(modules: ModulesContainer, token: unknown): 
     .map(({ instance }) => instance);
 }
 
+/** What each factory with this token has been given first, if that is a provider of the same module. */
+export function firstDependencies(modules: ModulesContainer, token: string): unknown[] {
+  return [...modules.values()].flatMap(({ providers }) => {
+    const [dependency] = providers.get(token)?.inject ?? [];
+    const wrapper = providers.get(dependency as InjectionToken);
+    return wrapper === undefined ? [] : [wrapper.instance];
+  });
+}
+
 /** The instances that have an `onModuleInit` or `onApplicationBootstrap` hook. */
 export function instancesWithStartupHooks(moduleRef: ModuleRef): unknown[] {
   return [...containerOf(moduleRef).getModules().values()]

@@ -154,6 +154,7 @@ export class GwyhModule
       .get(GwyhHookOrderModule, { strict: false })
       .expectBootstrapped(logOf(this.node, this.settings.logger));
     this.checkOtherImports();
+    this.bootstrap.setupCheck.run(this.adapterHost.httpAdapter);
     this.missedHooks.attach();
     await this.bootstrap.start(Boolean(this.adapterHost.httpAdapter));
   }
@@ -161,6 +162,7 @@ export class GwyhModule
   /** The first shutdown hook, so that no request or event of a queue group reaches a provider that has been destroyed. */
   async onModuleDestroy(): Promise<void> {
     this[KILL_DEADLINE].start();
+    this.bootstrap.setupCheck.stop();
     // A test may replace the server with a mock.
     await (this.server as Partial<GwyhServer>).drain?.();
   }

@@ -10,6 +10,7 @@ import { UndeliveredHooks } from './undelivered-hooks.js';
 import type { LastShutdownHook } from './gwyh-shutdown.module.js';
 import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
 import { HttpExceptionReporter } from '../server/errors/http-exception.reporter.js';
+import { SetupCheck } from '../setup/setup-check.js';
 import { listPatterns } from '../server/list-patterns.js';
 import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/microservices.js';
 import type { Log } from '../../runtime/base/log.js';
@@ -24,6 +25,7 @@ const INIT_WITHIN_MS = 5_000;
 /** Registers and starts the handlers unless the application does, and says what would otherwise go unnoticed. */
 export class ModuleBootstrap {
   readonly undelivered: UndeliveredHooks;
+  readonly setupCheck: SetupCheck;
   private readonly logger: Log;
   private readonly placement: HandlerPlacement;
   private readonly cancelInitWarning: (() => void) | undefined;
@@ -40,6 +42,7 @@ export class ModuleBootstrap {
     const modules = containerOf(moduleRef).getModules();
     this.logger = logOf(node, settings.logger);
     this.undelivered = new UndeliveredHooks(node, modules, settings);
+    this.setupCheck = new SetupCheck(modules, node, this.logger);
     this.placement = new HandlerPlacement(modules, node, server, settings, this.logger);
     if (settings.handlers !== 'none' && hasPatternHandlers(modules)) this.cancelInitWarning = expectInit(this.logger);
   }

@@ -38,6 +38,8 @@ export interface NodeInternals {
   readonly wasListConfirmed: boolean;
   /** Whether the node has announced its end. */
   readonly isEnding: boolean;
+  /** Whether the node has a cluster key. */
+  readonly hasKeys: boolean;
   /** The main script, if the service name is only that of a package.json, which several applications may share. */
   readonly distinguishingScript: string | undefined;
 

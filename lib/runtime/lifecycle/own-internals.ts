@@ -72,6 +72,10 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.handlers.isEnding;
   }
 
+  get hasKeys(): boolean {
+    return this.#parts.settings.keys !== undefined;
+  }
+
   get distinguishingScript(): string | undefined {
     return this.#parts.settings.service === undefined ? ownApplication().script : undefined;
   }

@@ -1,0 +1,52 @@
+import type { ModulesContainer } from '@nestjs/core';
+import type { Log } from '../../runtime/base/log.js';
+import { isTestWorker } from '../../runtime/config/test-worker.js';
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import { udpNetwork } from '../../runtime/network/udp-network.js';
+import { internalsOf } from '../../runtime/node-internals.js';
+import { checkCachedRoutes, checkCacheImports, checkUnlistedOrm } from './cache-module-checks.js';
+import { checkKeyvStores } from './keyv-store-check.js';
+import { expectSignalListener, type HttpServer } from './signal-check.js';
+
+const CHECKS = [checkUnlistedOrm, checkCacheImports, checkKeyvStores, checkCachedRoutes];
+
+/** Looks for common mistakes in an application's setup. `doctor` shows the findings too. */
+export class SetupCheck {
+  private hasRun = false;
+  private cancelSignalCheck: (() => void) | undefined;
+
+  constructor(
+    private readonly modules: ModulesContainer,
+    private readonly node: GwyhNode,
+    private readonly logger: Log,
+  ) {}
+
+  /** Call when all providers exist. Never throws, and does nothing the second time. */
+  run(httpAdapter: { getHttpServer(): HttpServer } | undefined): void {
+    if (this.hasRun) return;
+    this.hasRun = true;
+    for (const check of CHECKS) attempt(() => check(this.modules, this.logger));
+    attempt(() => {
+      if (!httpAdapter || !this.isDeployed) return;
+      this.cancelSignalCheck = expectSignalListener(httpAdapter.getHttpServer(), this.logger);
+    });
+  }
+
+  /** Call when the shutdown begins, since a listener for SIGTERM may have removed itself by then. */
+  stop(): void {
+    this.cancelSignalCheck?.();
+  }
+
+  /** An e2e test may have the application's key, but does not run its main.ts. */
+  private get isDeployed(): boolean {
+    return internalsOf(this.node).hasKeys && this.node.clock === udpNetwork && !isTestWorker(process.env);
+  }
+}
+
+function attempt(check: () => void): void {
+  try {
+    check();
+  } catch {
+    // The checks inspect the application's objects. Advice is not worth a failed start.
+  }
+}
