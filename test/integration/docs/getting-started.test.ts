@@ -4,8 +4,10 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { OUTSIDE_TESTS, SETUP_CHECKED_MS, warningsIn } from '../../support/logged-warnings.mjs';
 import { transpile } from '../../support/transpile.js';
 import { checkTutorialRequests, writeTutorialFiles } from '../../support/tutorial.mjs';
 import { GENERATED_FILES } from './generated-files.js';
@@ -16,21 +18,25 @@ const PATIENTLY = { timeout: 60_000 };
 // A key of its own, so that no other node on this machine takes part.
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GWYH_'))),
+  ...OUTSIDE_TESTS,
   GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}`,
   GWYH_BIND: '127.0.0.1:0',
 };
 
-it('the tutorial gives the output that it shows', async () => {
+it('the tutorial gives the output that it shows, and logs no warning', async () => {
   const directory = writeApplication();
   const first = await startInstance(directory, '[]');
   const second = await startInstance(directory, first.address);
+  const setupChecked = sleep(SETUP_CHECKED_MS);
   await vi.waitFor(async () => expect(await listMembers(first.address)).toHaveLength(2), PATIENTLY);
 
   await checkTutorialRequests({ 3000: first.port, 3001: second.port });
+  await setupChecked;
 
   second.child.kill('SIGINT');
   await once(second.child, 'exit');
   expect(await listMembers(first.address)).toMatchObject([{ address: first.address }]);
+  expect([first, second].flatMap(each => warningsIn(each.readLog()))).toEqual([]);
 });
 
 it('the application still passes the e2e test that "nest new" generates', async () => {
@@ -68,7 +74,7 @@ async function startInstance(cwd: string, peers: string) {
   for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (log += chunk));
   await vi.waitFor(() => expect(log).toContain('successfully started'), PATIENTLY);
   await vi.waitFor(() => fetch(`http://127.0.0.1:${port}`), PATIENTLY);
-  return { child, port, address: /Listening on (\S+): cluster/.exec(log)![1] };
+  return { child, port, readLog: () => log, address: /Listening on (\S+): cluster/.exec(log)![1] };
 }
 
 async function freeTcpPort() {

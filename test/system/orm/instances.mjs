@@ -76,7 +76,7 @@ export async function startInstances(main, settings) {
   const inherited = Object.entries(process.env).filter(([name]) => !/^(GWYH_|PG|MIKRO_ORM_|DATABASE_URL)/.test(name));
   const node = { GWYH_BIND: '127.0.0.1:0', GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}` };
   const env = { ...Object.fromEntries(inherited), ...node, ...settings, POOL_SIZE, NO_COLOR: 1 };
-  const first = await new Instance().start(main, env);
+  const first = await new Instance().start(main, { ...env, GWYH_PEERS: '[]' });
   const others = await Promise.all([1, 2].map(() => new Instance().start(main, { ...env, GWYH_PEERS: first.address })));
   const instances = [first, ...others];
   for (const each of instances) await until(async () => (await each.count('members')) === 2);

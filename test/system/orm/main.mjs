@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { warningsIn } from '../../support/logged-warnings.mjs';
 import { killAll, pack } from '../../support/package-commands.mjs';
 import { installProject } from './installation.mjs';
 import { startInstances } from './instances.mjs';
@@ -94,7 +95,7 @@ async function checkApp(main, scenarios, { env, sql }) {
       return;
     }
     for (const way of ways) for (const scenario of inTransaction) await check(scenario, { ...context, way });
-    for (const { log } of instances) assert.doesNotMatch(log, /ERROR|WARN.*cache/i);
+    for (const { log } of instances) assert.deepEqual(warningsIn(log), []);
   } finally {
     await Promise.all(instances.map(each => each.stop()));
   }

@@ -273,7 +273,7 @@ export const MIKRO_ORM = [
       assert.doesNotMatch(c.log, /without a callback/);
       await c.call('mikroOrm/beginAndCommit');
       await until(() => c.log.includes('begin() was called without a callback'));
-      c.log = '';
+      c.log = c.log.replace(/.*begin\(\) was called without a callback.*/, '');
     },
   },
 ];

@@ -37,6 +37,7 @@ class ProductsController {
 class ShopModule {}
 
 const app = await NestFactory.create(ShopModule, { logger: ['warn', 'error'] });
+app.enableShutdownHooks();
 const server = (await app.listen(0, '127.0.0.1')) as Server;
 // The connections must outlast the other contenders' turns.
 server.keepAliveTimeout = 0;

@@ -74,6 +74,7 @@ export async function serve(
   const controllers = [...(root.controllers ?? []), CallsController];
   const module = { ...root, module: RootModule, controllers, providers };
   const app = await NestFactory.create(module, adapter, { logger: ['warn', 'error'] });
+  app.enableShutdownHooks();
   await app.listen(0, '127.0.0.1');
   process.once('disconnect', () => process.exit());
   process.send!({ url: await app.getUrl(), address: `127.0.0.1:${app.get(GwyhNode).address.port}` });
