@@ -13,6 +13,9 @@ const STORES_PER_CHECK = 16;
 /** The entries are sampled again once this part of them is new, or the heap has grown by this part of its limit. */
 const RESAMPLE_SHARE = 1 / 10;
 
+/** No further value is measured once a sample has visited this many objects, because it blocks the event loop. */
+const MAX_OBJECTS = 50_000;
+
 const MIN_SAMPLES = 4;
 const MAX_SAMPLES = 32;
 const ENTRIES_PER_SAMPLE = 100;
@@ -25,6 +28,7 @@ export class HeapWarning<Row extends Tagged> {
   private isWatching: boolean;
   private storesSinceSample = 0;
   private highestSampledHeap = 0;
+  private sampledObjects = 0;
   private readonly logger: Log;
 
   constructor(
@@ -41,7 +45,8 @@ export class HeapWarning<Row extends Tagged> {
     const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
     const threshold = HEAP_SHARE * limit;
     if (used < threshold) return;
-    const hasNewEntries = this.storesSinceSample >= RESAMPLE_SHARE * this.table.size;
+    // An expensive sample is repeated less often, so that each store pays for one object at most.
+    const hasNewEntries = this.storesSinceSample >= Math.max(RESAMPLE_SHARE * this.table.size, this.sampledObjects);
     const hasGrown = used >= this.highestSampledHeap + RESAMPLE_SHARE * limit;
     if (!hasNewEntries && !hasGrown) return;
     this.storesSinceSample = 0;
@@ -60,10 +65,19 @@ export class HeapWarning<Row extends Tagged> {
     try {
       // The first value absorbs what all of them share, such as an ORM's metadata.
       measure(first);
-      return (size * others.reduce<number>((sum, value) => sum + measure(value), 0)) / others.length;
+      const sharedObjects = counted.size;
+      let sum = 0;
+      for (const value of others) {
+        sum += measure(value);
+        // One large value among many small ones must not stand for all, so the rest counts as empty.
+        if (counted.size - sharedObjects >= MAX_OBJECTS) break;
+      }
+      return (size * sum) / others.length;
     } catch {
       // A proxy may refuse inspection.
       return 0;
+    } finally {
+      this.sampledObjects = counted.size;
     }
   }
 

@@ -287,8 +287,8 @@ export class KeyvEntries implements Subscriber {
   private checkMissOrSet(name: string): void {
     this.onFirstMissOrSet?.();
     this.onFirstMissOrSet = undefined;
-    // The key of CacheInterceptor is a URL, which the client has built.
-    if (!name.startsWith('/')) this.names.check('key', name);
+    // The key of CacheInterceptor is a URL, which the client has built. `trackBy()` often adds a prefix to it.
+    this.names.check('key', name.split(/(?:^|[: ])\//, 1)[0]!);
   }
 
   /** The key as the application has written it. Keyv passes on a key that is no string, if it adds no namespace. */

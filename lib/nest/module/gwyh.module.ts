@@ -128,7 +128,8 @@ export class GwyhModule
   /** Options from `useFactory` with `inject` and `imports`, or from `useClass` or `useExisting`, a {@link GwyhOptionsFactory}. */
   static override forRootAsync(options: GwyhModuleAsyncOptions): DynamicModule {
     const module = concealKeys(super.forRootAsync(options));
-    noteOptionsProvider(module, MODULE_OPTIONS_TOKEN);
+    // The cache does not wait for a named cluster.
+    if (options.name === undefined) noteOptionsProvider(module, MODULE_OPTIONS_TOKEN);
     return withProviders(module, options.name);
   }
 

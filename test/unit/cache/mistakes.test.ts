@@ -83,6 +83,7 @@ describe('a key that was built from a wrong value', () => {
   it("is ignored in a client's URL, but not in its invalidation", async () => {
     const { a, warnings } = await startStores();
     await a.wrap('/books/undefined', () => 1);
+    await a.wrap('tenant-7:/books/undefined', () => 1);
     expect(warnings).toEqual([]);
     await a.del('/books/undefined');
     expect(warnings).toEqual([warning(CODE)]);
@@ -172,6 +173,15 @@ describe('entries without maxBytes', () => {
     expect(warnings).toEqual([]);
     for (let i = 96; i < 200; i++) await a.wrap(`${i}`, longText);
     expect(warnings).toEqual([warning(CODE, '112 entries.*"maxBytes"')]);
+  });
+
+  it('are not read again and again if that is expensive', async () => {
+    const { a } = await startPair({ maxEntries: 20 });
+    const ownKeys = vi.fn(() => []);
+    const value = { rows: Array.from({ length: 1_000 }, () => ({})), probe: new Proxy({}, { ownKeys }) };
+    fakeHeap(1e6);
+    for (let i = 0; i < 200; i++) await a.wrap(`${i}`, () => value);
+    expect(ownKeys).toHaveBeenCalledTimes(1);
   });
 
   it.each([
