@@ -197,6 +197,25 @@ it.each(Object.keys(WAYS))('a backlog of %s is finished at a stop, although it o
   expect(worker.started).toEqual(upTo(50));
 });
 
+it.each(['events', 'one-way messages'])('a backlog of %s is finished before the shutdown hooks run', async way => {
+  const [handle, send] = WAYS[way];
+  const { cluster, worker, api } = await startPair(handle);
+  for (const id of upTo(50)) void send(api, id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.server.drain());
+  expect(worker.started).toEqual(upTo(50));
+});
+
+it('a stop does not wait for a backlog that concurrency holds back too', async () => {
+  const { cluster, worker, api } = await startPair(({ server, computeFor }) =>
+    server.addHandler('work', id => [computeFor(40)(id), cluster.sleep(200)][1], true, { concurrency: 10 }),
+  );
+  for (const id of upTo(100)) void api.emit('work', id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.server.drain());
+  expect(worker.started.length).toBeLessThan(10);
+});
+
 it('onMissed of a channel is called again after the messages from before the loss', async () => {
   const { cluster, worker, api } = await startPair(({ node, started, computeFor }) =>
     node.channel('work', { onMissed: () => started.push('missed') }).onBroadcast(() => computeFor(20)('message')),

@@ -9,7 +9,7 @@ const MAX_BYTES = 16 * 1024 * 1024;
 /** The one-way messages that wait for the event loop, in order of arrival. */
 export class OneWayQueue implements ReadyQueue {
   debtMs = 0;
-  private readonly waiting = new Fifo<ServedRequest>();
+  private readonly waiting = new Fifo<{ readonly message: ServedRequest; readonly since: number }>();
   private bytes = 0;
 
   constructor(
@@ -22,16 +22,20 @@ export class OneWayQueue implements ReadyQueue {
     return this.waiting.length > 0 || !this.scheduler.isOpen;
   }
 
+  get waitingSince(): number | undefined {
+    return this.waiting.peek()?.since;
+  }
+
   /** Requires `isBusy`. */
-  add(message: ServedRequest): void {
-    this.waiting.push(message);
+  add(message: ServedRequest, now: number): void {
+    this.waiting.push({ message, since: now });
     this.bytes += bytesOf(message);
     this.scheduler.wait(this);
     while (this.bytes > MAX_BYTES) this.startNext();
   }
 
   startNext(): boolean {
-    const message = this.waiting.shift();
+    const message = this.waiting.shift()?.message;
     if (message === undefined) return false;
     this.bytes -= bytesOf(message);
     this.run(message);

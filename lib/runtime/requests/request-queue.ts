@@ -45,6 +45,11 @@ export class RequestQueue {
     return this.running < this.concurrency;
   }
 
+  /** See `HandlerQueue.isLimited`. */
+  get isLimited(): boolean {
+    return this.concurrency < Infinity && this.running > 0;
+  }
+
   get canStart(): boolean {
     return this.oldest !== undefined && this.hasFreeSlot;
   }

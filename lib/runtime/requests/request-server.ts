@@ -246,7 +246,7 @@ export class RequestServer implements ReplySink {
     const payload = mustWait ? new Uint8Array(view) : view;
     const request = new ServedRequest(this, registration, 0, this.parts.messenger.identify(from), name!.name, payload);
     request.isOver = true;
-    if (mustWait) this.oneWay.add(request);
+    if (mustWait) this.oneWay.add(request, this.parts.scheduler.now());
     else this.runOneWay(request);
   }
 

@@ -48,7 +48,7 @@ export class WaitingRequests {
     this.turns.set(queue, {
       debtMs: 0,
       get waitingSince() {
-        return queue.oldest?.since;
+        return queue.isLimited ? undefined : queue.oldest?.since;
       },
       startNext: () => this.startNext(queue),
     });
@@ -105,9 +105,10 @@ export class WaitingRequests {
 
   /** Separate from `add()`, where the closure would keep a cancelled request in memory. */
   private waitForEvents(sender: string, queue: RequestQueue, waiting: WaitingRequest): void {
-    this.parts.handlerScheduler.waitInOrder(sender, () => {
+    const start = (): void => {
       if (waiting.request !== undefined) this.enqueue(queue, waiting);
-    });
+    };
+    this.parts.handlerScheduler.waitInOrder(sender, { start, since: waiting.since });
   }
 
   private enqueue(queue: RequestQueue, waiting: WaitingRequest): void {

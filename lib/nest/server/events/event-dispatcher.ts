@@ -25,7 +25,6 @@ import { describeHandlerError } from '../errors/handler-errors.js';
 import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
 import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
 import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.js';
-import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
 import { backlogHostOf } from './backlog-host.js';
 import { GroupHandlers } from './group-handlers.js';
 import { KeyLocks } from './key-locks.js';
@@ -235,7 +234,7 @@ export class EventDispatcher implements EventRouteHost {
     // Gossip also brings events that no handler here takes, and those cost no time.
     if (routes === undefined && this.host.deserializer === undefined)
       return this.decode(broadcast, undefined, undefined);
-    this.hold(loop, broadcast, copy => this.lockKey(copy), undefined, routes?.[0]!.listing.meter);
+    this.hold(loop, broadcast, copy => this.lockKey(copy), undefined, routes?.[0]!.queue);
   }
 
   private peekRoutes({ bytes, start, end }: BroadcastEvent): EventRoute[] | undefined {
@@ -272,7 +271,7 @@ export class EventDispatcher implements EventRouteHost {
         this.waitIn(this.deserializerQueue, event, unlock, () => this.waitIn(queue, event, unlock, start));
       });
     this.waitIn(this.startupQueue, event, undefined, () =>
-      this.waitIn(this.backlog.loopFor(event.from.id), event, undefined, lockKey, queue.meter),
+      this.waitIn(this.backlog.loopFor(event.from.id), event, undefined, lockKey, queue),
     );
     return true;
   };
@@ -283,7 +282,7 @@ export class EventDispatcher implements EventRouteHost {
     event: IncomingGroupEvent,
     unlock: Unlock,
     next: () => void,
-    meter?: Meter,
+    target?: HandlerQueue,
   ): void {
     if (!queue?.isBusy) return next();
     const bytes = event.message.payload.length + event.message.pattern.length;
@@ -291,7 +290,7 @@ export class EventDispatcher implements EventRouteHost {
       event.drop();
       unlock?.();
     };
-    this.backlog.add(queue, { origin: event.from }, bytes, () => runInCleanContext(next), drop, meter);
+    this.backlog.add(queue, { origin: event.from }, bytes, () => runInCleanContext(next), drop, target);
   }
 
   /** Queues a copy of the encoded event, whose size is known, unlike that of the decoded data. */
@@ -300,14 +299,14 @@ export class EventDispatcher implements EventRouteHost {
     broadcast: BroadcastEvent,
     next: (copy: BroadcastEvent) => void,
     onDrop?: () => void,
-    meter?: Meter,
+    target?: HandlerQueue,
   ): void {
     const copy = broadcast.copy();
     const run = (): void => {
       next(copy);
       copy.release();
     };
-    this.backlog.add(queue, copy, copy.end, run, onDrop, meter);
+    this.backlog.add(queue, copy, copy.end, run, onDrop, target);
   }
 
   /** Separate from `decode`, where the closure would allocate a context for every event. */

@@ -144,7 +144,7 @@ export class GroupHandlers {
         event,
         bytes,
         () => runInCleanContext(next) || event.handBack(),
-        line === backlog.loop ? queue.meter : undefined,
+        line === backlog.loop ? queue : undefined,
       );
     const start = (): boolean => {
       const line = lock === undefined ? undefined : this.locks.queueOf(lock);

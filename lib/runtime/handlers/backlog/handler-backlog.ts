@@ -5,7 +5,6 @@ import type { Log } from '../../base/log.js';
 import { maskKey } from '../../base/mask-key.js';
 import { hasRoom } from '../../base/memory-share.js';
 import { ThrottledWarning } from '../../base/throttled-warning.js';
-import type { Meter } from '../../monitoring/statistics/meter.js';
 import type { IncomingGroupEvent } from '../../routing/directory/own-groups.js';
 import type { HandlerScheduler } from '../scheduling/handler-scheduler.js';
 import { BacklogShares, STOP_SLOWING_MS } from './backlog-shares.js';
@@ -103,21 +102,27 @@ export class HandlerBacklog {
     payloadBytes: number,
     run: () => void,
     onDrop?: () => void,
-    meter?: Meter,
+    target?: HandlerQueue,
   ): void {
     const now = this.host.clock.now();
-    const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run, onDrop, meter };
+    const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run, onDrop, target };
     this.push(queue, event, now);
     if (this.shares.add(queue, event, this.bytes, now)) this.host.handlersBehind(origin.id);
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
   }
 
   /** The same for an event of a queue group, whose owner keeps it if there is no room. Returns whether there is. */
-  offer(queue: HandlerQueue, group: IncomingGroupEvent, payloadBytes: number, run: () => void, meter?: Meter): boolean {
+  offer(
+    queue: HandlerQueue,
+    group: IncomingGroupEvent,
+    payloadBytes: number,
+    run: () => void,
+    target?: HandlerQueue,
+  ): boolean {
     const now = this.host.clock.now();
     const bytes = payloadBytes + ENTRY_BYTES;
     if (!hasRoom(this.maxBytes, this.bytes, queue.bytes, bytes)) return false;
-    const event: WaitingEvent = { origin: group.from, bytes, since: now, run, group, meter };
+    const event: WaitingEvent = { origin: group.from, bytes, since: now, run, group, target };
     this.push(queue, event, now);
     group.wait(queue.line, () => {
       // It may have moved on to another queue.
@@ -153,8 +158,7 @@ export class HandlerBacklog {
 
   private push(queue: HandlerQueue, event: WaitingEvent, now: number): void {
     queue.push(event, now);
-    if (queue === this.loop)
-      this.host.scheduler.waitInOrder(event.origin.id, () => this.leaveLoop(event), this.host.lane);
+    if (queue === this.loop) this.takePlace(event);
     this.active.add(queue);
     this.waiting.begin();
     this.bytes += event.bytes;
@@ -165,6 +169,11 @@ export class HandlerBacklog {
     if (event.group === undefined) this.shares.remove(queue, event);
     this.bytes -= event.bytes;
     this.waiting.end();
+  }
+
+  private takePlace(event: WaitingEvent): void {
+    const place = { start: () => this.leaveLoop(event), since: event.since, handlers: event.target };
+    this.host.scheduler.waitInOrder(event.origin.id, place, this.host.lane);
   }
 
   private leaveLoop(event: WaitingEvent): void {

@@ -31,8 +31,8 @@ export interface WaitingEvent {
   readonly onDrop?: (() => void) | undefined;
   /** Set for an event of a queue group. */
   group?: IncomingGroupEvent | undefined;
-  /** The statistics of its pattern, in a queue for several patterns. */
-  readonly meter?: Meter | undefined;
+  /** The queue of its pattern, while it waits in one for several patterns. */
+  readonly target?: HandlerQueue | undefined;
 }
 
 /** Limits how many events of one pattern are handled at a time, and starts the others in order of arrival. */
@@ -79,8 +79,13 @@ export class HandlerQueue implements ReadyQueue {
     return this.running >= this.limit || (this.length > 0 && !this.isDraining);
   }
 
+  /** Whether a limit may hold its events back too. Handlers that only compute have ended whenever the event loop turns. */
+  get isLimited(): boolean {
+    return this.concurrency !== undefined && this.running > 0;
+  }
+
   get waitingSince(): number | undefined {
-    return this.waiting.peek()?.since;
+    return this.isLimited ? undefined : this.waiting.peek()?.since;
   }
 
   /** Whether `finishedPerSecond` is fit for slowing a sender. */
@@ -198,7 +203,8 @@ export class HandlerQueue implements ReadyQueue {
     if (this.length === 0 && !this.isBusy) this.line.reportRoom();
   }
 
-  private countInMeter({ meter = this.meter }: WaitingEvent, change: 1 | -1): void {
+  private countInMeter({ target }: WaitingEvent, change: 1 | -1): void {
+    const { meter } = target ?? this;
     if (meter !== undefined) meter.backlog += change;
   }
 

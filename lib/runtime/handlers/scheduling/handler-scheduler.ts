@@ -15,10 +15,19 @@ const MAX_OWN_WAITING = 128;
 export interface ReadyQueue {
   /** The time that its handlers have taken beyond their share, ms. Owned by the scheduler. */
   debtMs: number;
-  /** When its oldest message arrived, on the node's clock. A shutdown does not wait for a queue without it. */
+  /** When its oldest message arrived, on the node's clock. Undefined if more than the event loop may hold it back. */
   readonly waitingSince?: number | undefined;
   /** Starts its next handler, if it still can. Returns whether a further one could start. */
   startNext(): boolean;
+}
+
+/** A message's place among those of its sender. */
+export interface Place {
+  readonly start: () => void;
+  /** When it arrived, on the node's clock. */
+  readonly since: number;
+  /** Says whether `concurrency` may hold it back too. */
+  readonly handlers?: { readonly isLimited: boolean } | undefined;
 }
 
 /** How the scheduler and the source of messages take turns. */
@@ -33,7 +42,7 @@ export interface MessageSource {
 /** What one sender's messages do when their turn comes, in order of arrival. */
 class SenderQueue implements ReadyQueue {
   debtMs = 0;
-  private readonly starts = new Fifo<{ readonly start: () => void; readonly since: number }>();
+  private readonly places = new Fifo<Place>();
 
   constructor(
     readonly lane: string,
@@ -41,21 +50,22 @@ class SenderQueue implements ReadyQueue {
   ) {}
 
   get length(): number {
-    return this.starts.length;
+    return this.places.length;
   }
 
   get waitingSince(): number | undefined {
-    return this.starts.peek()?.since;
+    const first = this.places.peek();
+    return first?.handlers?.isLimited ? undefined : first?.since;
   }
 
-  push(start: () => void, since: number): void {
-    this.starts.push({ start, since });
+  push(place: Place): void {
+    this.places.push(place);
   }
 
   startNext(): boolean {
-    runInCleanContext(this.starts.shift()!.start);
-    if (this.starts.length === 0) this.onEmpty();
-    return this.starts.length > 0;
+    runInCleanContext(this.places.shift()!.start);
+    if (this.places.length === 0) this.onEmpty();
+    return this.places.length > 0;
   }
 }
 
@@ -112,19 +122,20 @@ export class HandlerScheduler {
     return this.senders.size > 0 && this.senders.has(sender + lane);
   }
 
-  /** Calls `start` when a handler may start, after those of the sender's earlier messages. The caller bounds their number. */
-  waitInOrder(sender: NodeId, start: () => void, lane = ''): void {
+  /** Calls the place's `start` when a handler may start, after those of the sender's earlier messages. The caller bounds their number. */
+  waitInOrder(sender: NodeId, place: Place, lane = ''): void {
     const { senders } = this;
     const key = sender + lane;
     const queue = senders.get(key) ?? put(senders, key, new SenderQueue(lane, () => senders.delete(key)));
-    queue.push(start, this.clock.now());
+    queue.push(place);
     this.wait(queue);
   }
 
   /** Calls back once for each sender, after its messages that now wait in the lane. */
   afterWaiting(callback: () => void, lane: string): void {
     this.placeDeferred();
-    for (const queue of this.senders.values()) if (queue.lane === lane) queue.push(callback, this.clock.now());
+    for (const queue of this.senders.values())
+      if (queue.lane === lane) queue.push({ start: callback, since: this.clock.now() });
   }
 
   /** Whether a message that had arrived by that time waits only for the event loop. */
@@ -141,7 +152,7 @@ export class HandlerScheduler {
   /** Backpressure for a node's events to itself. Resolves once those that wait now have started, if they are many. */
   whenCaughtUp(self: NodeId): Promise<void> | undefined {
     if ((this.senders.get(self)?.length ?? 0) < MAX_OWN_WAITING) return undefined;
-    return new Promise(resolve => this.waitInOrder(self, resolve));
+    return new Promise(resolve => this.waitInOrder(self, { start: resolve, since: this.clock.now() }));
   }
 
   /** The deferred messages came before whatever the caller has, so they take their places first. */

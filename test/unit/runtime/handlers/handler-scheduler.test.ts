@@ -25,7 +25,7 @@ function start({ id, cost, ms }) {
 function receive(message) {
   if (!scheduler.mustWait('a')) return start(message);
   parked.push(message.id);
-  scheduler.waitInOrder('a', () => start(message));
+  scheduler.waitInOrder('a', { start: () => start(message), since: now });
 }
 
 function deliver(count, cost, ms) {
