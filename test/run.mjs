@@ -26,6 +26,11 @@ const SCRIPTS = {
     'nest-new': [npm('build'), node('test/release/nest-new/main.mjs')],
     runtimes: [npm('build'), node('test/release/runtimes/main.mjs')],
     orm: [npm('build'), node('test/system/orm/main.mjs')],
+    site: [
+      ['npm', 'ci', '--prefix', 'docs', '--no-audit', '--ignore-scripts'],
+      ['npm', 'run', '--prefix', 'docs', 'build'],
+      node('test/system/site/main.ts'),
+    ],
     tools: [npm('build'), vitest('--project', 'tools', '--project', 'release/tools')],
     operations: [npm('build'), ['test/release/operations/run.sh']],
     kubernetes: [npm('build'), ['test/release/kubernetes/run.sh']],

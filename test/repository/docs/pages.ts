@@ -6,13 +6,20 @@ import { parsers } from 'prettier/plugins/markdown';
 
 export const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
+/** What belongs to the documentation site, and so is neither a page nor in the package. */
+const SITE = new Set(['.vitepress', 'index.md', 'node_modules'].map(name => join('docs', name)));
+
+function pagesIn(folder: string): string[] {
+  return readdirSync(join(ROOT, folder), { withFileTypes: true }).flatMap(entry => {
+    const path = join(folder, entry.name);
+    if (SITE.has(path)) return [];
+    if (entry.isDirectory()) return pagesIn(path);
+    return path.endsWith('.md') ? path : [];
+  });
+}
+
 /** The README and every page under docs/, relative to the root. */
-export const PAGES = [
-  'README.md',
-  ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
-    .filter(file => file.endsWith('.md'))
-    .map(file => join('docs', file)),
-];
+export const PAGES = ['README.md', ...pagesIn('docs')];
 
 /** The parts of an mdast node that the tests read. */
 export interface MarkdownNode {

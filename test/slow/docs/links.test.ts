@@ -1,7 +1,7 @@
 import { execSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, normalize } from 'node:path';
+import { basename, dirname, join, normalize } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { flatten, type MarkdownNode, PAGES, parseMarkdown, parsePages, ROOT } from '../../repository/docs/pages.js';
 
@@ -14,7 +14,9 @@ const packed = listPackedDocuments();
 function listPackedDocuments() {
   const cwd = mkdtempSync(join(tmpdir(), 'gwyh-links-'));
   try {
-    for (const path of ['README.md', 'LICENSE', 'docs']) cpSync(join(ROOT, path), join(cwd, path), { recursive: true });
+    for (const path of ['README.md', 'LICENSE', 'docs']) {
+      cpSync(join(ROOT, path), join(cwd, path), { recursive: true, filter: file => basename(file) !== 'node_modules' });
+    }
     const { name, version, files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
     writeFileSync(join(cwd, 'package.json'), JSON.stringify({ name, version, files }));
     const [tarball] = Object.values(
