@@ -13,7 +13,7 @@ export async function importExamples(page: string, edit = (text: string) => text
     for (const block of blocks) {
       writeFileSync(
         join(folder, 'source.ts'),
-        asEsModule(block.value).replace("'nestjs-gwyh'", "'../../lib/index.js'"),
+        asEsModule(block.value).replace(/'nestjs-gwyh(\/\w+)?'/g, "'../../lib$1/index.js'"),
       );
       transpile(join(folder, 'source.ts'), outputOf(block));
     }

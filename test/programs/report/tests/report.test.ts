@@ -75,7 +75,7 @@ describe('the performance pages', () => {
     expect(renderBare().page).not.toContain('## Without Nest');
   });
 
-  it("give the README a fleet's cost at the low rate, with ratios from within each run", () => {
+  it("give a fleet's cost with ratios from within each run", () => {
     const runs = [
       [4, 1],
       [6, 3],
@@ -85,8 +85,7 @@ describe('the performance pages', () => {
       redis: { cpuMs: redis, p50Ms: 3 },
     }));
     const rows = [12, 50].map(eventsPerSecond => ({ replicas: 24, eventsPerSecond, runs }));
-    const { page, readme } = renderRuns({ fleet: [JSON.stringify({ environment: {}, rows })] });
-    expect(readme.match(/^\| 24 .*/gm)).toEqual(['| 24 | 2.0 | 4.0 | 5.0 | 3.0 |']);
+    const { page } = renderRuns({ fleet: [JSON.stringify({ environment: {}, rows })] });
     expect(page).toContain('| 24 | 50 | gwyh | 4 (2 to 5) |');
     expect(page).toContain('3 runs of `npm run bench -- fleet`');
   });
@@ -116,7 +115,7 @@ describe('the performance pages', () => {
     const runs = [{ followed: { p50Ms: 0.669, p99Ms: 3.53, cpuUs: 724, loadsPerThousand: 123 } }];
     const shop = [JSON.stringify({ environment: { node: 'Node.js v24.1.0' }, versions: {}, runs })];
     expect(renderRuns({ shop }).readme).toContain(
-      '--- |\n| gwyh with both, invalidating inside the transaction | 0.67 | 3.5 | 0.72 | 120 |\n\n',
+      '--- |\n| gwyh with both, invalidating inside the transaction | 0.67 | 3.5 | 0.72 | 120 |\n<!-- benchmarks:end -->',
     );
   });
 
