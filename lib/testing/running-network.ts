@@ -1,4 +1,4 @@
-import * as system from '../runtime/network/system-timers.js';
+import { clearTimeout, setTimeout } from '../runtime/network/system-timers.js';
 import { VirtualNetwork } from './virtual-network.js';
 
 /** A virtual network whose clock also advances by itself, at most as fast as real time. */
@@ -7,14 +7,14 @@ export class RunningNetwork extends VirtualNetwork {
   private runs = 0;
 
   start(): void {
-    this.timer = system.setTimeout(() => {
+    this.timer = setTimeout(() => {
       this.start();
       if (this.runs === 0) this.advance(1);
     }, 1);
   }
 
   stop(): void {
-    system.clearTimeout(this.timer);
+    clearTimeout(this.timer);
   }
 
   override async runUntil(condition: () => boolean, timeoutMs: number): Promise<boolean> {

@@ -2,7 +2,7 @@ import type { DynamicModule, INestApplicationContext, Type } from '@nestjs/commo
 import { GwyhNode, type GwyhNodeOptionsInput } from '../runtime/index.js';
 import { resolveSettings } from '../runtime/config/node-settings.js';
 import { integer } from '../runtime/config/scalars.js';
-import * as system from '../runtime/network/system-timers.js';
+import { setTimeout, wallClock } from '../runtime/network/system-timers.js';
 import { fallbackScopes, type HandlerActivity, type NodeScope, nodeScope } from '../runtime/node-scope.js';
 import { RunningNetwork } from './running-network.js';
 import type { VirtualNetwork, VirtualNetworkOptions } from './virtual-network.js';
@@ -119,12 +119,12 @@ export class TestCluster<App extends TestApplication = INestApplicationContext> 
       this.hosts.some(({ node }) => node.isRunning && node.metrics().groupEventsInBackoff! > 0);
     const giveUpAt = network.now() + MAX_SETTLE_MS;
     while (network.now() < giveUpAt) {
-      const deadline = system.wallClock() + timeoutMs;
+      const deadline = wallClock() + timeoutMs;
       while (isBusy()) {
-        if (system.wallClock() > deadline) {
+        if (wallClock() > deadline) {
           throw new Error(`Event handlers are still running after ${timeoutMs} ms. Pass a longer "timeoutMs".`);
         }
-        await new Promise(resolve => void system.setTimeout(resolve, 1));
+        await new Promise(resolve => void setTimeout(resolve, 1));
       }
       const wasConverged = this.isConverged() && !isRetrying();
       const before = handled();

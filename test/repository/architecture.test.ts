@@ -312,7 +312,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/base/setup-marks.ts',
       'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
-      'runtime/network/wait-limit.ts',
+      'runtime/internal.ts',
       'runtime/requests/status/json-requests.ts',
     ]),
   );

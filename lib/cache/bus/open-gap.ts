@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { scheduleWaitLimit } from '../../runtime/network/wait-limit.js';
+import { scheduleWaitLimit } from './wait-limit.js';
 import { type Moment, momentOf } from '../base/moment.js';
 
 /** Reads wait until a gap is this old, ms. That covers gossip and a retransmission. Less would cost more loads. */

@@ -1,5 +1,5 @@
-import type { DatagramNetwork } from './datagram-network.js';
-import { udpNetwork } from './udp-network.js';
+import type { DatagramNetwork } from '../../runtime/index.js';
+import { udpNetwork } from '../../runtime/internal.js';
 
 /** A clock stands still if it has not moved in so many checks, this many real ms apart. */
 const STILL_CHECKS = 5;

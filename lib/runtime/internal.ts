@@ -1,0 +1,118 @@
+// What the other parts of this library use of the runtime beyond `index.ts`. It is no entry point, and may change freely.
+
+// A node beyond its published API
+export { internalsOf, logOf, type NodeInternals } from './node-internals.js';
+export { createNode, fallbackScopes, type HandlerActivity, type NodeScope, nodeScope } from './node-scope.js';
+
+// Also in `index.ts`. Imported from here, they stay real when an application's test mocks that entry point.
+export { GwyhArgumentError, GwyhError, GwyhMessageTooLargeError, GwyhOptionsError } from './base/errors.js';
+export { parseOptions } from './config/library-options.js';
+export { GwyhNode } from './gwyh-node.js';
+
+// Options
+export { parseService } from './config/application.js';
+export {
+  type Expectation,
+  type GwyhExpectedGroup,
+  type GwyhExpectedGroups,
+  listExpectations,
+} from './config/expected-groups.js';
+export { createLog, resolveSettings } from './config/node-settings.js';
+export {
+  checkNames,
+  type Environment,
+  findValue,
+  readOptions,
+  type ValuesOf,
+  withMethods,
+} from './config/option-reader.js';
+export {
+  BACKOFF_OPTIONS,
+  CLIENT_OPTIONS,
+  MAX_ATTEMPTS,
+  MAX_CONCURRENCY,
+  MODULE_EXTRAS,
+  MODULE_OPTIONS,
+  NODE_OPTION_PATHS,
+  SERVER_OPTIONS,
+} from './config/option-table.js';
+export { parseQueue } from './config/queue.js';
+export { boolean, delay, integer, timeout, toBoolean } from './config/scalars.js';
+export { Secret } from './config/secret.js';
+export { isTypoOf, isUnset, nearestName } from './config/spelling.js';
+export { isTestWorker } from './config/test-worker.js';
+export { parseZones } from './config/zones.js';
+
+// Logs and error messages
+export { describeValue, REDACTED } from './base/errors.js';
+export { hideSecrets } from './base/hide-secrets.js';
+export type { Log } from './base/log.js';
+export { LogThrottle } from './base/log-throttle.js';
+export { maskKey, maskTokens } from './base/mask-key.js';
+export { cutForLog, cutText } from './base/text-size.js';
+export { ThrottledWarning } from './base/throttled-warning.js';
+export type { WarningCode } from './base/warning-codes.js';
+
+// Events
+export type { BroadcastEvent } from '../engine/index.js';
+export { mergeMissed } from './listeners/missed-notifier.js';
+export { ORDERING_KEY_HEADER, parseOrderingKey, readOrderingKey } from './messaging/ordering-key.js';
+export { ACCEPTED } from './messaging/pump/broadcast-queue.js';
+export { compilePattern, hasWildcards } from './messaging/wildcards.js';
+export type { GapListener } from './preambles/gaps.js';
+export type { GapTracking } from './preambles/preambles.js';
+export type { Patterns } from './routing/directory/interest.js';
+
+// Queue groups and services
+export {
+  GwyhDeliveryError,
+  type GwyhDeliveryFailure,
+  type GwyhUndeliveredReason,
+} from './groups/base/delivery-error.js';
+export type { Loss } from './groups/base/lost-events.js';
+export type { ServiceTarget } from './groups/services/service-emitter.js';
+export {
+  describeError,
+  groupEventId,
+  type GroupMessage,
+  type HandlerError,
+  type HandlerFailure,
+  NO_GROUP,
+} from './messaging/group-messages.js';
+export { type Backoff, DEFAULT_BACKOFF } from './routing/directory/handling.js';
+export type { GroupListener, GroupPattern, IncomingGroupEvent } from './routing/directory/own-groups.js';
+
+// Requests
+export { NEST_NAMESPACE, STARTING_NAME, STATUS_NAMESPACE } from './base/reserved-names.js';
+export type { CallOptions } from './requests/query.js';
+export type { ServedRequest } from './requests/served-request.js';
+export { replyJson, requestJson } from './requests/status/json-requests.js';
+
+// Running handlers
+export { runInCleanContext } from './base/async-context.js';
+export { type BacklogHost, HandlerBacklog } from './handlers/backlog/handler-backlog.js';
+export type { HandlerQueue } from './handlers/backlog/handler-queue.js';
+export { InFlight } from './handlers/backlog/in-flight.js';
+export type { TimeSlice } from './handlers/scheduling/time-slice.js';
+
+// Statistics
+export type { Meter } from './monitoring/statistics/meter.js';
+export type { Listing } from './monitoring/statistics/meters.js';
+export { type Definition, NODE_METRICS } from './monitoring/statistics/node-metrics.js';
+
+// What `nest` and `cache` tell each other, since neither imports the other
+export type { BeginEnclosure, HandlerEnclosure, HandlerEnding } from './base/handler-enclosure.js';
+export { noteOptionsProvider, type OptionsProvider, optionsProviders } from './base/options-providers.js';
+export { cachedMethodMark, KEYV_STORE, MODULE_CACHE, type ModuleCacheMark } from './base/setup-marks.js';
+
+// The real network and real time
+export { BackgroundTimer } from './network/background-timer.js';
+export { clearTimeout, setImmediate, setTimeout, wallClock } from './network/system-timers.js';
+export { udpNetwork } from './network/udp-network.js';
+
+// Small helpers
+export { formatEndpoint, isWrittenAs } from '../engine/index.js';
+export { identityOf } from './base/identity.js';
+export { isPromise } from './base/is-promise.js';
+export { isSequence } from './base/is-sequence.js';
+export { LookupCache } from './base/lookup-cache.js';
