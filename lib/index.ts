@@ -15,8 +15,13 @@ export type {
   GwyhClientOptionsFactory,
   GwyhClientRegistration,
 } from './nest/module/service-clients.js';
-export { GwyhDeliveryError } from './runtime/groups/base/delivery-error.js';
-export type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './runtime/groups/base/delivery-error.js';
+export {
+  GwyhDeliveryError,
+  type GwyhDeliveryFailure,
+  type GwyhExpectedGroup,
+  type GwyhExpectedGroups,
+  type GwyhUndeliveredReason,
+} from './runtime/internal.js';
 export { OnGwyhUndelivered } from './nest/module/on-gwyh-undelivered.decorator.js';
 export type { GwyhUndeliveredEvent } from './nest/module/on-gwyh-undelivered.decorator.js';
 export type { GwyhClientOptions } from './nest/client/gwyh.client-options.js';
@@ -38,7 +43,6 @@ export type { GwyhClientMetricName, GwyhServerMetricName } from './nest/monitori
 export { GwyhModule } from './nest/module/gwyh.module.js';
 export { GwyhRecord, GwyhRecordBuilder } from './nest/client/gwyh.record.js';
 export { GwyhServer } from './nest/server/gwyh.server.js';
-export type { GwyhExpectedGroup, GwyhExpectedGroups } from './runtime/config/expected-groups.js';
 export type { GwyhServerOptions } from './nest/options/gwyh.server-options.js';
 export { OnGwyhMissed } from './nest/module/on-gwyh-missed.decorator.js';
 export { getGwyhToken, gwyhTransport, InjectGwyh } from './nest/module/named-clusters.js';

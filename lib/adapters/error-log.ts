@@ -1,7 +1,5 @@
 import type { GwyhNode } from '../index.js';
-import { LogThrottle } from '../runtime/base/log-throttle.js';
-import type { WarningCode } from '../runtime/base/warning-codes.js';
-import { logOf } from '../runtime/node-internals.js';
+import { logOf, LogThrottle, type WarningCode } from '../runtime/internal.js';
 
 const INTERVAL_MS = 10_000;
 

@@ -1,5 +1,5 @@
 import { handlersOf, handles } from '../overview/index.js';
-import { nearestName } from '../runtime/config/spelling.js';
+import { nearestName } from '../runtime/internal.js';
 import { type GwyhNode, isVisitor, OTHER_PATTERNS, type PatternInfo } from '../runtime/index.js';
 import { toJson } from './output.js';
 import { askMember, mapConcurrently, type MemberReport } from './survey.js';

@@ -7,7 +7,7 @@ import {
   type MemberInfo,
   type NodeStatus,
 } from '../runtime/index.js';
-import { internalsOf } from '../runtime/node-internals.js';
+import { internalsOf } from '../runtime/internal.js';
 
 /** Each request may need a handshake, and a node limits how many it has pending. */
 const MAX_IN_FLIGHT = 64;

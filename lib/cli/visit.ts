@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { GWYH_VISITOR, GwyhNode, type GwyhNodeOptionsInput, GwyhNotReadyError } from '../runtime/index.js';
-import { internalsOf } from '../runtime/node-internals.js';
+import { internalsOf } from '../runtime/internal.js';
 import type { GlobalFlags } from './arguments.js';
 import { CommandError, Exit } from './exit.js';
 import { printError, stdout } from './output.js';

@@ -13,7 +13,7 @@ import {
 import { GwyhInspector, type GwyhNode, GwyhUnsupportedError, isVisitor, type NodeStatus } from '../runtime/index.js';
 import { OverviewHistory } from './overview-history.js';
 import type { ChartedOverview, MemberView, Snapshot } from './snapshot.js';
-import { internalsOf } from '../runtime/node-internals.js';
+import { internalsOf } from '../runtime/internal.js';
 
 /** Time between status requests to one member: at least a second, and at most 50 a second in all. */
 const MIN_POLL_MS = 1_000;

@@ -1,7 +1,6 @@
 import { type Span, SpanStatusCode, type Tracer } from '@opentelemetry/api';
 import type { GwyhNode } from '../runtime/index.js';
-import { maskKey } from '../runtime/base/mask-key.js';
-import { internalsOf } from '../runtime/node-internals.js';
+import { internalsOf, maskKey } from '../runtime/internal.js';
 
 /** Covers every `GwyhCache` of the node, also those that are created later. */
 export function traceLoads(node: GwyhNode, tracer: Tracer): void {

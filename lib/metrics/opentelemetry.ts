@@ -4,7 +4,7 @@ import { type GwyhClientProxy, GwyhArgumentError, type GwyhNode, type GwyhServer
 import { traceClient } from './client-spans.js';
 import { traceLoads } from './load-spans.js';
 import { traceServer } from './server-spans.js';
-import { identityOf } from '../runtime/base/identity.js';
+import { identityOf } from '../runtime/internal.js';
 
 /**
  * Options of `traceGwyh()`.

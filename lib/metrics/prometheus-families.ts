@@ -7,7 +7,7 @@ import {
   type NodeStatistics,
   type PatternStatistics,
 } from '../runtime/index.js';
-import type { Definition } from '../runtime/monitoring/statistics/node-metrics.js';
+import type { Definition } from '../runtime/internal.js';
 import type { CacheReadings } from './cache-readings.js';
 import { CACHE, CLIENT, NODE, SERVER } from './prometheus-names.js';
 

@@ -1,6 +1,6 @@
 import type { GwyhCacheStats } from '../cache/index.js';
 import type { GwyhClientMetricName, GwyhServerMetricName } from '../index.js';
-import { type Definition, NODE_METRICS } from '../runtime/monitoring/statistics/node-metrics.js';
+import { type Definition, NODE_METRICS } from '../runtime/internal.js';
 
 export const NODE: Record<string, Definition> = {
   ready: ['gwyh_ready', '1 while the node can exchange broadcasts with the cluster.', 'min'],

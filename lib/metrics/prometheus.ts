@@ -2,7 +2,7 @@
 import { register } from 'prom-client';
 import { GwyhArgumentError } from '../runtime/index.js';
 import { Collector, type GwyhMetricSources, type MetricRegistry } from './prometheus-collector.js';
-import { identityOf } from '../runtime/base/identity.js';
+import { identityOf } from '../runtime/internal.js';
 
 export type { GwyhMetricSources, MetricRegistry } from './prometheus-collector.js';
 

@@ -2,7 +2,7 @@ import type { MessageHandler } from '@nestjs/microservices';
 import { context, propagation, ROOT_CONTEXT, SpanKind, type Tracer } from '@opentelemetry/api';
 import { isObservable } from 'rxjs';
 import { GwyhContext, GwyhRequestContext, type GwyhServer } from '../index.js';
-import { maskKey } from '../runtime/base/mask-key.js';
+import { maskKey } from '../runtime/internal.js';
 import { MessagingSpan } from './messaging-span.js';
 
 /** Wraps the handlers, because Nest's processing hooks see no errors and can have only one owner. */

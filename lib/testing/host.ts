@@ -1,5 +1,5 @@
 import { type Endpoint, formatEndpoint, put } from '../engine/index.js';
-import type { DatagramListener } from '../runtime/network/datagram-network.js';
+import type { DatagramListener } from '../runtime/index.js';
 
 /** An endpoint of the virtual network and its listener. */
 export class Host {

@@ -1,4 +1,4 @@
-import { clearTimeout, setTimeout } from '../runtime/network/system-timers.js';
+import { clearTimeout, setTimeout } from '../runtime/internal.js';
 import { VirtualNetwork } from './virtual-network.js';
 
 /** A virtual network whose clock also advances by itself, at most as fast as real time. */

@@ -1,9 +1,15 @@
 import type { DynamicModule, INestApplicationContext, Type } from '@nestjs/common';
 import { GwyhNode, type GwyhNodeOptionsInput } from '../runtime/index.js';
-import { resolveSettings } from '../runtime/config/node-settings.js';
-import { integer } from '../runtime/config/scalars.js';
-import { setTimeout, wallClock } from '../runtime/network/system-timers.js';
-import { fallbackScopes, type HandlerActivity, type NodeScope, nodeScope } from '../runtime/node-scope.js';
+import {
+  fallbackScopes,
+  type HandlerActivity,
+  integer,
+  type NodeScope,
+  nodeScope,
+  resolveSettings,
+  setTimeout,
+  wallClock,
+} from '../runtime/internal.js';
 import { RunningNetwork } from './running-network.js';
 import type { VirtualNetwork, VirtualNetworkOptions } from './virtual-network.js';
 

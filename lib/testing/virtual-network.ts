@@ -1,6 +1,6 @@
 import { type Endpoint, formatEndpoint, type RandomFill, Timer, TimerHeap } from '../engine/index.js';
-import type { DatagramListener, DatagramNetwork, DatagramSocket } from '../runtime/network/datagram-network.js';
-import { setImmediate, setTimeout } from '../runtime/network/system-timers.js';
+import type { DatagramListener, DatagramNetwork, DatagramSocket } from '../runtime/index.js';
+import { setImmediate, setTimeout } from '../runtime/internal.js';
 import { type Host, Hosts } from './host.js';
 import type { PathModel } from './path-model.js';
 import { SeededRandom } from './seeded-random.js';

@@ -1,4 +1,4 @@
-import type { WarningCode } from '../runtime/base/warning-codes.js';
+import type { WarningCode } from '../runtime/internal.js';
 
 /** The texts are Markdown without links, because `doctor` prints them too. */
 export interface WarningEntry {

@@ -1,7 +1,7 @@
 import { decodeEvent, encodeEvent, type GwyhChannel, GwyhEncodeError, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import { compileGlob } from './glob.js';
-import { logOf } from '../../runtime/node-internals.js';
+import { logOf } from '../../runtime/internal.js';
 
 export type BusEvent = ReturnType<typeof decodeEvent>;
 

@@ -4,7 +4,7 @@ import { IoAdapter } from '@nestjs/platform-socket.io';
 import { GwyhNode } from '../../index.js';
 import { createAdapter, type GwyhAdapterOptions, keyOfServer, resolveAdapterOptions } from './create-adapter.js';
 import { runningDisconnectHooks, trackDisconnectHooks } from './disconnect-hooks.js';
-import { logOf } from '../../runtime/node-internals.js';
+import { logOf } from '../../runtime/internal.js';
 
 /**
  * The options of `GwyhIoAdapter`.

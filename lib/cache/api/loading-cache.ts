@@ -23,7 +23,7 @@ import type { Transaction } from '../writing/transaction.js';
 import { Verifier } from '../verify/verifier.js';
 import { Writer } from '../writing/writer.js';
 import { OwnLoads } from '../loading/own-loads.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/internal.js';
 
 /** What a `GwyhCache` shares with its namespaces. Decides whether a read hits, shares a load, or loads alone. */
 export class LoadingCache implements Subscriber, LoadParts {

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util';
-import { maskKey } from '../../runtime/base/mask-key.js';
-import { cutText } from '../../runtime/base/text-size.js';
+import { cutText, maskKey } from '../../runtime/internal.js';
 
 const MAX_PATH_LENGTH = 200;
 const SUMMARY_DEPTH = 3;

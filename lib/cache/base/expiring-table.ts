@@ -1,4 +1,4 @@
-import { BackgroundTimer } from '../../runtime/network/background-timer.js';
+import { BackgroundTimer } from '../../runtime/internal.js';
 import { IdIndex } from './id-index.js';
 import { type Tagged, TaggedTable } from './tagged-table.js';
 

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
-import type { Log } from '../../runtime/base/log.js';
+import type { Log } from '../../runtime/internal.js';
 import { estimateBytes } from './estimate-bytes.js';
 import type { Tagged, TaggedTable } from './tagged-table.js';
 

@@ -1,12 +1,12 @@
 import {
   GwyhBusyError,
-  GwyhNoHandlerError,
   type GwyhNode,
+  GwyhNoHandlerError,
   GwyhNotReadyError,
   GwyhUnsupportedError,
   type MemberResult,
 } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/internal.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type CacheTopic } from '../base/invalidation.js';
 import { Departures } from './departures.js';
 import { encode } from './invalidation-codec.js';

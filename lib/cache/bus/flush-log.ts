@@ -1,6 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import type { Log } from '../../runtime/base/log.js';
-import { LogThrottle } from '../../runtime/base/log-throttle.js';
+import { type Log, LogThrottle } from '../../runtime/internal.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 const CAUSES = {

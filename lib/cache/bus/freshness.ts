@@ -1,5 +1,5 @@
 import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
-import { internalsOf, type GapListener } from '../../runtime/node-internals.js';
+import { type GapListener, internalsOf } from '../../runtime/internal.js';
 import { type Moment, nextSequence } from '../base/moment.js';
 import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
 

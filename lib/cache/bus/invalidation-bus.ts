@@ -1,5 +1,5 @@
 import { type CacheStatus, type GwyhChannel, type GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
-import { internalsOf, type GapTracking, type NodeInternals } from '../../runtime/node-internals.js';
+import { type GapTracking, internalsOf, type NodeInternals } from '../../runtime/internal.js';
 import { Confirmation } from './confirmation.js';
 import type { FlushReason } from './flush-log.js';
 import { Freshness } from './freshness.js';

@@ -2,7 +2,7 @@ import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import { meansNoCache } from './confirmation.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/internal.js';
 
 const REQUEST = 'keys';
 

@@ -1,10 +1,9 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { LogThrottle } from '../../runtime/base/log-throttle.js';
+import { LogThrottle, type WarningCode } from '../../runtime/internal.js';
 import { parseId } from '../base/cache-name.js';
 import type { CommonSettings } from '../base/cache-options.js';
 import { quoteKey, type CacheTopic } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
-import type { WarningCode } from '../../runtime/base/warning-codes.js';
 
 /** How many prefixes may draw a warning with one code in one interval. Keys that begin with a token have a prefix each. */
 const MAX_PREFIXES = 50;

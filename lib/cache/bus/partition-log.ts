@@ -1,6 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import type { Log } from '../../runtime/base/log.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf, type Log } from '../../runtime/internal.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 /** Logs when a cache becomes partitioned, why, and when that ends. Returns a function that stops it. */

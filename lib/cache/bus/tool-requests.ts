@@ -1,6 +1,6 @@
 /** Both sides of the requests with which a tool looks into the caches of an instance, and mends them. */
 import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
-import { replyJson, requestJson } from '../../runtime/requests/status/json-requests.js';
+import { internalsOf, replyJson, requestJson } from '../../runtime/internal.js';
 import { type CacheName, type Target, targetsOf } from '../base/cache-name.js';
 import type { PrefixChecks } from '../base/check-counts.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
@@ -8,7 +8,6 @@ import { CONFIRM_REQUEST } from './confirmation.js';
 import type { FreshnessReport } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
 import type { Lookup } from './lookup.js';
-import { internalsOf } from '../../runtime/node-internals.js';
 
 const FIND_REQUEST = 'find';
 const CHECKS_REQUEST = 'checks';

@@ -1,5 +1,5 @@
 import type { KeyWarnings, NamedKey } from './key-warnings.js';
-import type { WarningCode } from '../../runtime/base/warning-codes.js';
+import type { WarningCode } from '../../runtime/internal.js';
 
 const MAX_STREAKS = 10_000;
 

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
-import { UNKNOWN_SERVICE } from '../../runtime/base/reserved-names.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { UNKNOWN_SERVICE } from '../../runtime/index.js';
+import { internalsOf } from '../../runtime/internal.js';
 import { maxLoads } from '../base/cache-options.js';
 import { CACHE_NAMESPACE } from '../base/invalidation.js';
 import type { EntryStore } from '../entries/entry-store.js';

@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/internal.js';
 import type { CacheSettings } from '../base/cache-options.js';
 import { CACHE_NAMESPACE, digestOf, type MemberId } from '../base/invalidation.js';
 

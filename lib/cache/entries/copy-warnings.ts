@@ -1,5 +1,4 @@
-import type { Log } from '../../runtime/base/log.js';
-import { LogThrottle } from '../../runtime/base/log-throttle.js';
+import { type Log, LogThrottle } from '../../runtime/internal.js';
 import { describeDifference, findDifference } from '../base/difference.js';
 import { quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';

@@ -1,5 +1,5 @@
 import type { Keyv } from 'keyv';
-import type { Log } from '../../runtime/base/log.js';
+import type { Log } from '../../runtime/internal.js';
 
 const CODE = 'GWYH_KEYV_HIDDEN_FIELD';
 

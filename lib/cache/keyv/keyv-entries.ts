@@ -25,7 +25,7 @@ import { OpenFills } from './open-fills.js';
 import { RecentChanges } from './recent-changes.js';
 import { UnfilledMisses } from './unfilled-misses.js';
 import { TaggedTable } from '../base/tagged-table.js';
-import type { Log } from '../../runtime/base/log.js';
+import type { Log } from '../../runtime/internal.js';
 
 /** The start and end of Keyv's default serialization, `{"value":...,"expires":...}`. */
 const ENVELOPE_START = '{"value":';

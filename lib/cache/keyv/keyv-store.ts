@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
-import { KEYV_STORE } from '../../runtime/base/setup-marks.js';
+import { internalsOf, KEYV_STORE } from '../../runtime/internal.js';
 import {
   type GwyhKeyvStoreOptions,
   KEYV_OPTIONS,
@@ -12,7 +12,6 @@ import {
 import { HiddenFields } from './hidden-fields.js';
 import { KeyvEntries } from './keyv-entries.js';
 import { useQuickDeserializer } from './quick-deserializer.js';
-import { internalsOf } from '../../runtime/node-internals.js';
 
 /** Keyv 5 iterates only over the dialects on its list, and makes no other use of the name. */
 const ITERABLE_DIALECT = 'etcd';

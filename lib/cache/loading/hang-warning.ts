@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { BackgroundTimer } from '../../runtime/network/background-timer.js';
+import { BackgroundTimer } from '../../runtime/internal.js';
 import { quoteKey } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
 import type { Read } from '../entries/read.js';

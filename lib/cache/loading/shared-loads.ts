@@ -1,5 +1,4 @@
-import { cutForLog } from '../../runtime/base/text-size.js';
-import { maskTokens } from '../../runtime/base/mask-key.js';
+import { cutForLog, maskTokens } from '../../runtime/internal.js';
 import { maxLoads } from '../base/cache-options.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { type Moment, momentOf } from '../base/moment.js';

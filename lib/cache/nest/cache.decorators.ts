@@ -1,5 +1,5 @@
 import { GwyhError, GwyhOptionsError, parseOptions } from '../../runtime/index.js';
-import { cachedMethodMark } from '../../runtime/base/setup-marks.js';
+import { cachedMethodMark } from '../../runtime/internal.js';
 import {
   INVALIDATE_OPTIONS,
   type InvalidateOptions,

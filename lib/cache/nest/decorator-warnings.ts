@@ -1,7 +1,7 @@
 import { quoteKey } from '../base/invalidation.js';
 import { storageOf } from '../api/cache-namespace.js';
 import { type Call, hasDecorator } from './method-decoration.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/internal.js';
 
 /** As other libraries fill them in: `{0}`, `${id}`, `#id`, `$1`, `%s` and `/:id`. */
 const PLACEHOLDER = /\{[\w.[\] ]*\}|#[a-z]|\$\d|%[sd]|\/:[a-z]/;

@@ -1,5 +1,5 @@
 import { GwyhError } from '../../runtime/index.js';
-import { optionsProviders } from '../../runtime/base/options-providers.js';
+import { optionsProviders } from '../../runtime/internal.js';
 import { isOptionsDependency } from './options-dependencies.js';
 import { GwyhCache } from '../api/gwyh-cache.js';
 import { isWithoutCache } from './without-cache.js';

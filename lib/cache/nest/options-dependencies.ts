@@ -1,4 +1,4 @@
-import { type OptionsProvider, optionsProviders } from '../../runtime/base/options-providers.js';
+import { type OptionsProvider, optionsProviders } from '../../runtime/internal.js';
 
 /** The parts of Nest's dynamic modules and custom providers that lead to other providers. */
 interface Definition {

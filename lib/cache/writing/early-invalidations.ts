@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/internal.js';
 import { CACHE_NAMESPACE, type Invalidation } from '../base/invalidation.js';
 import { currentScope } from './scope.js';
 

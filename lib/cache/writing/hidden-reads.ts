@@ -1,9 +1,8 @@
-import type { Log } from '../../runtime/base/log.js';
+import { type Log, LogThrottle } from '../../runtime/internal.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 import { keyTag, tagsCoveredBy } from '../entries/dependencies.js';
 import type { Read } from '../entries/read.js';
-import { LogThrottle } from '../../runtime/base/log-throttle.js';
 
 const MAX_TAGS = 10_000;
 const MAX_WARNINGS = 10;

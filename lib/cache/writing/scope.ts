@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { HandlerEnclosure, HandlerEnding } from '../../runtime/base/handler-enclosure.js';
+import type { HandlerEnclosure, HandlerEnding } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import { nextSequence } from '../base/moment.js';
 import type { Race, RacingLoader } from '../base/race.js';

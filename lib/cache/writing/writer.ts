@@ -1,4 +1,4 @@
-import { isPromise } from '../../runtime/base/is-promise.js';
+import { isPromise } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import type { CacheSettings, InvalidateSettings } from '../base/cache-options.js';
 import { type Invalidation, withSeenCommit } from '../base/invalidation.js';

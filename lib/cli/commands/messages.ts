@@ -1,5 +1,5 @@
 import { GwyhClientProxy, GwyhNoHandlerError, type GwyhNode, type GwyhRecord, GwyhRecordBuilder } from '../../index.js';
-import { nearestName } from '../../runtime/config/spelling.js';
+import { nearestName } from '../../runtime/internal.js';
 import type { GlobalFlags } from '../arguments.js';
 import { CommandError, Exit } from '../exit.js';
 import { searchHandler } from '../handler-search.js';

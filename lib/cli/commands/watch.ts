@@ -3,7 +3,7 @@ import { type BroadcastMeta, decodeEvent, GWYH_VISITOR, matchesPattern } from '.
 import { shortId, toJson } from '../output.js';
 import { printStream, type StreamFlags } from '../stream.js';
 import { LASTING, visit } from '../visit.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/internal.js';
 
 interface WatchFlags extends StreamFlags {
   readonly zone?: string;

@@ -1,9 +1,7 @@
 import type { ReplaySubject } from 'rxjs';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import type { GwyhNode } from '../../runtime/index.js';
 import { followStatus, type GwyhStatus } from '../monitoring/gwyh.events.js';
-import { InFlight } from '../../runtime/handlers/backlog/in-flight.js';
-import type { Expectation } from '../../runtime/config/expected-groups.js';
-import { internalsOf, type NodeInternals } from '../../runtime/node-internals.js';
+import { type Expectation, InFlight, internalsOf, type NodeInternals } from '../../runtime/internal.js';
 
 interface Attachment {
   readonly node: GwyhNode;

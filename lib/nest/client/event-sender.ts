@@ -1,17 +1,19 @@
 import type { ProducerSerializer } from '@nestjs/microservices';
 import { AsyncSubject, type Observable, of } from 'rxjs';
-import { cutForLog } from '../../runtime/base/text-size.js';
-import { ACCEPTED } from '../../runtime/messaging/pump/broadcast-queue.js';
+import {
+  ACCEPTED,
+  cutForLog,
+  describeValue,
+  GwyhDeliveryError,
+  isPromise,
+  type Log,
+  type ServiceTarget,
+  ThrottledWarning,
+} from '../../runtime/internal.js';
 import type { BroadcastOptions } from '../../runtime/index.js';
-import { GwyhDeliveryError } from '../../runtime/groups/base/delivery-error.js';
-import type { ServiceTarget } from '../../runtime/groups/services/service-emitter.js';
-import { isPromise } from '../../runtime/base/is-promise.js';
-import { describeValue } from '../../runtime/base/errors.js';
-import type { Log } from '../../runtime/base/log.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { GwyhRecord } from './gwyh.record.js';
-import { ThrottledWarning } from '../../runtime/base/throttled-warning.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
 import { withOrderingKey } from '../codec/ordering-key-header.js';

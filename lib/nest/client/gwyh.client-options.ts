@@ -1,6 +1,6 @@
 import type { ProducerSerializer } from '@nestjs/microservices';
-import type { GwyhExpectedGroups } from '../../runtime/config/expected-groups.js';
-import type { GwyhLogger } from '../../runtime/base/logger.js';
+import type { GwyhExpectedGroups } from '../../runtime/internal.js';
+import type { GwyhLogger } from '../../runtime/index.js';
 
 /** Options of a `GwyhClientProxy`. `GwyhModule` forwards the options of the same names. */
 export interface GwyhClientOptions {

@@ -2,20 +2,24 @@ import { Logger } from '@nestjs/common';
 import { ClientProxy, type MsPattern, type WritePacket } from '@nestjs/microservices';
 import { Observable, type ReplaySubject } from 'rxjs';
 import { map } from 'rxjs/operators';
-import { checkNames, readOptions } from '../../runtime/config/option-reader.js';
-import { CLIENT_OPTIONS } from '../../runtime/config/option-table.js';
-import { listExpectations } from '../../runtime/config/expected-groups.js';
-import { GwyhArgumentError } from '../../runtime/base/errors.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import type { GwyhMetrics } from '../../runtime/monitoring/statistics/node-metrics.js';
+import {
+  checkNames,
+  CLIENT_OPTIONS,
+  createLog,
+  GwyhArgumentError,
+  listExpectations,
+  type Log,
+  logOf,
+  readOptions,
+  type ServiceTarget,
+} from '../../runtime/internal.js';
+import type { GwyhMetrics, GwyhNode, WithStrings } from '../../runtime/index.js';
 import { PayloadEncoder } from '../codec/payload-encoder.js';
 import { GWYH_LOG_CONTEXT } from '../options/gwyh.constants.js';
 import { GwyhEventsOnlyError } from '../errors/gwyh.errors.js';
 import { type GwyhEvents, type GwyhStatus, listenTo } from '../monitoring/gwyh.events.js';
 import type { GwyhClientMetricName } from '../monitoring/gwyh.metrics.js';
 import type { DataArgument, RequestArguments, ResponseOf } from './message-maps.js';
-import type { ServiceTarget } from '../../runtime/groups/services/service-emitter.js';
-import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
 import { GwyhServiceClient, type GwyhServiceOptions, parseTarget } from './gwyh.service-client.js';
 import {
   callAll,
@@ -33,9 +37,6 @@ import { ClientConnection } from './client-connection.js';
 import { MessageEncoder, type Packet, type RequestPacket } from './message-encoder.js';
 import { findUnusedOverrides } from '../internals/unused-overrides.js';
 import { EventSender } from './event-sender.js';
-import type { Log } from '../../runtime/base/log.js';
-import { logOf } from '../../runtime/node-internals.js';
-import { createLog } from '../../runtime/config/node-settings.js';
 
 /** To normalize a binary pattern, Nest creates a key for each byte. */
 const MAX_BINARY_PATTERN_BYTES = 1_024;

@@ -1,4 +1,4 @@
-import { parseZones } from '../../runtime/config/zones.js';
+import { parseZones } from '../../runtime/internal.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 
 /**

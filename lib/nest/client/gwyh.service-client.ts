@@ -1,11 +1,14 @@
 import { ClientProxy } from '@nestjs/microservices';
 import { defer, lastValueFrom, type Observable, type ReplaySubject } from 'rxjs';
-import { isSequence } from '../../runtime/base/is-sequence.js';
-import { parseService } from '../../runtime/config/application.js';
-import { parseOptions } from '../../runtime/config/library-options.js';
-import { boolean, timeout } from '../../runtime/config/scalars.js';
-import type { ServiceTarget } from '../../runtime/groups/services/service-emitter.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import {
+  boolean,
+  isSequence,
+  parseOptions,
+  parseService,
+  type ServiceTarget,
+  timeout,
+} from '../../runtime/internal.js';
+import type { GwyhNode } from '../../runtime/index.js';
 import type { GwyhEvents, GwyhStatus } from '../monitoring/gwyh.events.js';
 import { GwyhRecord } from './gwyh.record.js';
 import { mergeMetadata, type Packet } from './message-encoder.js';

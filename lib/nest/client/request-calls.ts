@@ -1,8 +1,7 @@
 import type { WritePacket } from '@nestjs/microservices';
 import { Observable } from 'rxjs';
 import type { GwyhNode, MemberInfo, MemberResult, RequestOptions } from '../../runtime/index.js';
-import { isPromise } from '../../runtime/base/is-promise.js';
-import type { CallOptions } from '../../runtime/requests/query.js';
+import { type CallOptions, isPromise } from '../../runtime/internal.js';
 import { decodeReply } from '../codec/request-codec.js';
 
 /**

@@ -1,4 +1,4 @@
-import { describeValue } from '../../runtime/base/errors.js';
+import { describeValue } from '../../runtime/internal.js';
 
 /**
  * Thrown by the writer for a value that cannot be sent. Containers add themselves while the stack unwinds, so the path

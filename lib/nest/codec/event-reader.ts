@@ -1,4 +1,4 @@
-import { isWrittenAs } from '../../engine/index.js';
+import { isWrittenAs } from '../../runtime/internal.js';
 import { bigIntFromBytes, EventExtension, MAX_READ_DEPTH } from './event-extensions.js';
 import { decodeText } from './event-surrogates.js';
 import { readAscii, RecurringTexts } from './recurring-texts.js';

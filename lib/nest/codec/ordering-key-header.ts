@@ -1,6 +1,5 @@
-import { ORDERING_KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
+import { isSequence, ORDERING_KEY_HEADER } from '../../runtime/internal.js';
 import type { EventMetadata } from './event-codec.js';
-import { isSequence } from '../../runtime/base/is-sequence.js';
 
 /** Makes the key the last header. Leaves a sequence for the encoder to refuse. */
 export function withOrderingKey(

@@ -1,4 +1,4 @@
-import type { Log } from '../../runtime/base/log.js';
+import type { Log } from '../../runtime/internal.js';
 import { writeEvent, type EventMetadata } from './event-codec.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import { toJsonValue } from './json-value.js';

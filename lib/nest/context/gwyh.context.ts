@@ -1,8 +1,7 @@
 import { BaseRpcContext } from '@nestjs/microservices';
 import type { BroadcastMeta, NodeId } from '../../runtime/index.js';
-import { groupEventId } from '../../runtime/messaging/group-messages.js';
+import { groupEventId, ORDERING_KEY_HEADER } from '../../runtime/internal.js';
 import type { EventMetadata } from '../codec/event-codec.js';
-import { ORDERING_KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
 import { withoutOrderingKey } from '../codec/ordering-key-header.js';
 
 /**

@@ -1,8 +1,5 @@
-import { formatEndpoint, type NodeId } from '../../engine/index.js';
-import type { GwyhNode, WithStrings } from '../../runtime/index.js';
-import { toBoolean } from '../../runtime/config/scalars.js';
-import { isUnset } from '../../runtime/config/spelling.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { formatEndpoint, internalsOf, isUnset, toBoolean } from '../../runtime/internal.js';
+import type { GwyhNode, NodeId, WithStrings } from '../../runtime/index.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 
 /** The result of a {@link GwyhHealthIndicator} check. */

@@ -35,9 +35,7 @@ import {
   type GwyhClassClientRegistration,
   type GwyhClientRegistration,
 } from './service-clients.js';
-import { identityOf } from '../../runtime/base/identity.js';
-import { internalsOf, logOf } from '../../runtime/node-internals.js';
-import { noteOptionsProvider } from '../../runtime/base/options-providers.js';
+import { identityOf, internalsOf, logOf, noteOptionsProvider } from '../../runtime/internal.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;

@@ -1,11 +1,10 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import { udpNetwork } from '../../runtime/network/udp-network.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import { type Log, udpNetwork } from '../../runtime/internal.js';
 import { type PatternMethod, patternMethods } from '../internals/pattern-methods.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 import { listPatterns } from '../server/list-patterns.js';
-import type { Log } from '../../runtime/base/log.js';
 
 /** One for each open `GwyhModule` of this process that has handlers and a real socket. */
 const open = new Set<HandlerPlacement>();

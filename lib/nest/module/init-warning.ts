@@ -1,4 +1,4 @@
-import type { Log } from '../../runtime/base/log.js';
+import type { Log } from '../../runtime/internal.js';
 
 /** Holds no application, since tests create many that they never initialise. */
 const pending = new Set<{ logger: Log }>();

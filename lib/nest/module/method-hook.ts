@@ -1,7 +1,6 @@
 import { SetMetadata } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { runInCleanContext } from '../../runtime/base/async-context.js';
-import type { Log } from '../../runtime/base/log.js';
+import { type Log, runInCleanContext } from '../../runtime/internal.js';
 import { requestScoped, singletons } from '../internals/container.js';
 import { describeHandlerError } from '../server/errors/handler-errors.js';
 

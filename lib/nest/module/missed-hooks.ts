@@ -1,7 +1,6 @@
 import type { ModulesContainer } from '@nestjs/core';
-import { mergeMissed } from '../../runtime/listeners/missed-notifier.js';
+import { type Log, mergeMissed } from '../../runtime/internal.js';
 import type { GwyhNode, MissedInfo } from '../../runtime/index.js';
-import type { Log } from '../../runtime/base/log.js';
 import { ON_MISSED } from './on-gwyh-missed.decorator.js';
 
 /** Calls the application's `@OnGwyhMissed()` methods. Holds notifications until the application has started. */

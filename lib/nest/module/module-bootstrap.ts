@@ -1,9 +1,9 @@
 import type { ModuleRef } from '@nestjs/core';
-import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
+import { GwyhOptionsError, type Log, logOf, REDACTED } from '../../runtime/internal.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 import { containerOf, hasPatternHandlers, instancesWithStartupHooks } from '../internals/container.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import type { GwyhNode } from '../../runtime/index.js';
 import { HandlerPlacement } from './handler-placement.js';
 import { expectInit } from './init-warning.js';
 import { UndeliveredHooks } from './undelivered-hooks.js';
@@ -13,8 +13,6 @@ import { HttpExceptionReporter } from '../server/errors/http-exception.reporter.
 import { SetupCheck } from '../setup/setup-check.js';
 import { listPatterns } from '../server/list-patterns.js';
 import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/microservices.js';
-import type { Log } from '../../runtime/base/log.js';
-import { logOf } from '../../runtime/node-internals.js';
 
 /** Time that an application which registers its own handlers has to start them before a warning is logged. */
 const LISTEN_WITHIN_MS = 10_000;

@@ -1,5 +1,5 @@
 import { Inject, type Type } from '@nestjs/common';
-import { GwyhOptionsError } from '../../runtime/base/errors.js';
+import { GwyhOptionsError } from '../../runtime/internal.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 
 /**

@@ -1,4 +1,4 @@
-import type { GwyhDeliveryFailure } from '../../runtime/groups/base/delivery-error.js';
+import type { GwyhDeliveryFailure } from '../../runtime/internal.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 import { MethodHook } from './method-hook.js';
 

@@ -1,16 +1,19 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { Loss } from '../../runtime/groups/base/lost-events.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import { InFlight } from '../../runtime/handlers/backlog/in-flight.js';
-import { groupEventId } from '../../runtime/messaging/group-messages.js';
-import { internalsOf, logOf } from '../../runtime/node-internals.js';
-import { nodeScope } from '../../runtime/node-scope.js';
+import {
+  groupEventId,
+  InFlight,
+  internalsOf,
+  type Log,
+  logOf,
+  type Loss,
+  nodeScope,
+  ORDERING_KEY_HEADER,
+} from '../../runtime/internal.js';
+import type { GwyhNode } from '../../runtime/index.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutOrderingKey } from '../codec/ordering-key-header.js';
-import { ORDERING_KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
-import type { Log } from '../../runtime/base/log.js';
 
 /** Modules can be loaded lazily, but searching all providers for each event would be slow, ms. */
 const SEARCH_INTERVAL_MS = 100;

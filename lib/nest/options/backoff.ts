@@ -1,7 +1,13 @@
-import { GwyhOptionsError } from '../../runtime/base/errors.js';
-import { checkNames, type Environment, findValue, readOptions } from '../../runtime/config/option-reader.js';
-import { BACKOFF_OPTIONS } from '../../runtime/config/option-table.js';
-import { type Backoff, DEFAULT_BACKOFF } from '../../runtime/routing/directory/handling.js';
+import {
+  type Backoff,
+  BACKOFF_OPTIONS,
+  checkNames,
+  DEFAULT_BACKOFF,
+  type Environment,
+  findValue,
+  GwyhOptionsError,
+  readOptions,
+} from '../../runtime/internal.js';
 
 /** The `backoff` of a module or server, from its options and variables. Undefined if neither sets it. */
 export function resolveBackoff({ backoff }: { backoff?: unknown }, environment: Environment): Backoff | undefined {

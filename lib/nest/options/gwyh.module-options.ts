@@ -1,24 +1,23 @@
 import { ConfigurableModuleBuilder, type DynamicModule, type FactoryProvider, Logger } from '@nestjs/common';
 import type { ConsumerDeserializer, ProducerSerializer } from '@nestjs/microservices';
-import type { GwyhExpectedGroups } from '../../runtime/config/expected-groups.js';
-import type { Backoff } from '../../runtime/routing/directory/handling.js';
-import type { GwyhLogger, GwyhNodeOptions, GwyhNodeOptionsInput, WithStrings } from '../../runtime/index.js';
 import {
+  type Backoff,
+  BACKOFF_OPTIONS,
   checkNames,
   type Environment,
-  readOptions,
-  type ValuesOf,
-  withMethods,
-} from '../../runtime/config/option-reader.js';
-import {
-  BACKOFF_OPTIONS,
+  type GwyhExpectedGroups,
+  GwyhOptionsError,
+  isUnset,
   MODULE_EXTRAS,
   MODULE_OPTIONS,
   NODE_OPTION_PATHS,
-} from '../../runtime/config/option-table.js';
-import { Secret } from '../../runtime/config/secret.js';
-import { isUnset } from '../../runtime/config/spelling.js';
-import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
+  readOptions,
+  REDACTED,
+  Secret,
+  type ValuesOf,
+  withMethods,
+} from '../../runtime/internal.js';
+import type { GwyhLogger, GwyhNodeOptions, GwyhNodeOptionsInput, WithStrings } from '../../runtime/index.js';
 import { resolveBackoff } from './backoff.js';
 import { GWYH_LOG_CONTEXT } from './gwyh.constants.js';
 import type { GwyhServerOptions } from './gwyh.server-options.js';

@@ -1,5 +1,5 @@
 import type { ConsumerDeserializer } from '@nestjs/microservices';
-import type { GwyhLogger } from '../../runtime/base/logger.js';
+import type { GwyhLogger } from '../../runtime/index.js';
 
 /** Options of a `GwyhServer`. `GwyhModule` forwards the options of the same names. */
 export interface GwyhServerOptions {

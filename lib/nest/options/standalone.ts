@@ -1,8 +1,13 @@
-import { resolveSettings } from '../../runtime/config/node-settings.js';
-import { isUnset } from '../../runtime/config/spelling.js';
-import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import { createNode, fallbackScopes, nodeScope } from '../../runtime/node-scope.js';
+import {
+  createNode,
+  fallbackScopes,
+  GwyhOptionsError,
+  isUnset,
+  nodeScope,
+  REDACTED,
+  resolveSettings,
+} from '../../runtime/internal.js';
+import type { GwyhNode } from '../../runtime/index.js';
 import { type GwyhModuleOptionsInput, type ModuleSettings, resolveModuleSettings } from './gwyh.module-options.js';
 
 /**

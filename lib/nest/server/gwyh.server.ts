@@ -1,13 +1,19 @@
 import { Logger, type LoggerService } from '@nestjs/common';
 import { type CustomTransportStrategy, type MessageHandler, Server } from '@nestjs/microservices';
 import { type GwyhMetrics, type GwyhNode, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
-import { readOptions } from '../../runtime/config/option-reader.js';
-import { SERVER_OPTIONS } from '../../runtime/config/option-table.js';
-import { parseQueue } from '../../runtime/config/queue.js';
-import { MAX_CONCURRENCY } from '../../runtime/config/option-table.js';
-import { integer } from '../../runtime/config/scalars.js';
-import { createNode, nodeScope } from '../../runtime/node-scope.js';
-import { hasWildcards } from '../../runtime/messaging/wildcards.js';
+import {
+  createNode,
+  hasWildcards,
+  integer,
+  internalsOf,
+  type Log,
+  logOf,
+  MAX_CONCURRENCY,
+  nodeScope,
+  parseQueue,
+  readOptions,
+  SERVER_OPTIONS,
+} from '../../runtime/internal.js';
 import { resolveBackoff } from '../options/backoff.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from '../options/gwyh.constants.js';
 import { GwyhContext } from '../context/gwyh.context.js';
@@ -25,8 +31,6 @@ import { EventDispatcher } from './events/event-dispatcher.js';
 import { parseRetries, type Retries } from './events/retries.js';
 import { encloseHandlers } from '../internals/handler-calls.js';
 import { findUnusedOverrides } from '../internals/unused-overrides.js';
-import { internalsOf, logOf } from '../../runtime/node-internals.js';
-import type { Log } from '../../runtime/base/log.js';
 
 // A subclass may have taken any name, and a #private field would fail in a server that is wrapped in a Proxy.
 const LOG = Symbol('log');

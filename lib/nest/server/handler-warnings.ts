@@ -1,10 +1,7 @@
 import { types } from 'node:util';
-import { describeValue, GwyhArgumentError } from '../../runtime/base/errors.js';
-import { isTypoOf } from '../../runtime/config/spelling.js';
-import { hasWildcards } from '../../runtime/messaging/wildcards.js';
+import { describeValue, GwyhArgumentError, hasWildcards, isTypoOf, type WarningCode } from '../../runtime/internal.js';
 import { RETRY_EXTRAS, type Retries } from './events/retries.js';
 import { listPatterns } from './list-patterns.js';
-import type { WarningCode } from '../../runtime/base/warning-codes.js';
 
 const EVENT_EXTRAS = ['queue', 'concurrency', ...RETRY_EXTRAS];
 

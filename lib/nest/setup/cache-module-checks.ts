@@ -1,6 +1,5 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { Log } from '../../runtime/base/log.js';
-import { cachedMethodMark, MODULE_CACHE, type ModuleCacheMark } from '../../runtime/base/setup-marks.js';
+import { cachedMethodMark, type Log, MODULE_CACHE, type ModuleCacheMark } from '../../runtime/internal.js';
 import { providerInstances } from '../internals/container.js';
 import { type Route, routesWithOwnResponse } from '../internals/routes.js';
 import { listPatterns } from '../server/list-patterns.js';

@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import type { ModulesContainer } from '@nestjs/core';
-import type { Log } from '../../runtime/base/log.js';
-import { KEYV_STORE } from '../../runtime/base/setup-marks.js';
+import { KEYV_STORE, type Log } from '../../runtime/internal.js';
 import { firstDependencies } from '../internals/container.js';
 import { hasMembers, ownValue } from './inspection.js';
 

@@ -1,9 +1,6 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { Log } from '../../runtime/base/log.js';
-import { isTestWorker } from '../../runtime/config/test-worker.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import { udpNetwork } from '../../runtime/network/udp-network.js';
-import { internalsOf } from '../../runtime/node-internals.js';
+import { internalsOf, isTestWorker, type Log, udpNetwork } from '../../runtime/internal.js';
+import type { GwyhNode } from '../../runtime/index.js';
 import { checkCachedRoutes, checkCacheImports, checkUnlistedOrm } from './cache-module-checks.js';
 import { checkKeyvStores } from './keyv-store-check.js';
 import { expectSignalListener, type HttpServer } from './signal-check.js';

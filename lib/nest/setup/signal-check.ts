@@ -1,4 +1,4 @@
-import type { Log } from '../../runtime/base/log.js';
+import type { Log } from '../../runtime/internal.js';
 
 /** How long after `listen()` an application may still enable its shutdown hooks, ms. */
 const ENABLE_WITHIN_MS = 3_000;

@@ -1,8 +1,7 @@
 import { inspect } from 'node:util';
 import { HttpException } from '@nestjs/common';
 import { RpcException } from '@nestjs/microservices';
-import { cutForLog, cutText } from '../../../runtime/base/text-size.js';
-import type { HandlerError } from '../../../runtime/messaging/group-messages.js';
+import { cutForLog, cutText, type HandlerError } from '../../../runtime/internal.js';
 import { isError } from '../../codec/event-types.js';
 
 /** Maximum logged length of error details, which often contain the whole rejected event. */

@@ -1,6 +1,5 @@
-import type { BacklogHost } from '../../../runtime/handlers/backlog/handler-backlog.js';
+import { type BacklogHost, internalsOf } from '../../../runtime/internal.js';
 import type { GwyhNode } from '../../../runtime/index.js';
-import { internalsOf } from '../../../runtime/node-internals.js';
 
 /** Reads the node's properties only when an event waits, because a mock may lack them. */
 export function backlogHostOf(node: GwyhNode): BacklogHost {

@@ -1,11 +1,24 @@
 import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
-import { cutForLog } from '../../../runtime/base/text-size.js';
-import type { BroadcastEvent } from '../../../engine/index.js';
+import {
+  type BroadcastEvent,
+  cutForLog,
+  type GroupListener,
+  HandlerBacklog,
+  type HandlerQueue,
+  type IncomingGroupEvent,
+  InFlight,
+  internalsOf,
+  isPromise,
+  type Listing,
+  type Meter,
+  type NodeInternals,
+  ORDERING_KEY_HEADER,
+  readOrderingKey,
+  runInCleanContext,
+  ThrottledWarning,
+  type TimeSlice,
+} from '../../../runtime/internal.js';
 import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
-import { isPromise } from '../../../runtime/base/is-promise.js';
-import { runInCleanContext } from '../../../runtime/base/async-context.js';
-import type { GroupListener, IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
-import type { Listing } from '../../../runtime/monitoring/statistics/meters.js';
 import {
   type EventMetadata,
   type GossipEvent,
@@ -20,7 +33,6 @@ import { isError } from '../../codec/event-types.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import type { GwyhServerMetricName } from '../../monitoring/gwyh.metrics.js';
-import { HandlerBacklog } from '../../../runtime/handlers/backlog/handler-backlog.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
 import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
 import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
@@ -28,11 +40,8 @@ import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.
 import { backlogHostOf } from './backlog-host.js';
 import { GroupHandlers } from './group-handlers.js';
 import { KeyLocks } from './key-locks.js';
-import { ORDERING_KEY_HEADER, readOrderingKey } from '../../../runtime/messaging/ordering-key.js';
 import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import type { Retries } from './retries.js';
-import { ThrottledWarning } from '../../../runtime/base/throttled-warning.js';
-import { internalsOf, type NodeInternals } from '../../../runtime/node-internals.js';
 
 /** Releases an event's key. Undefined for an event without one. */
 type Unlock = (() => void) | undefined;

@@ -1,14 +1,16 @@
 import type { MessageHandler } from '@nestjs/microservices';
 import { isObservable, lastValueFrom, type Observable } from 'rxjs';
-import { isPromise } from '../../../runtime/base/is-promise.js';
-import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
-import type { Listing } from '../../../runtime/monitoring/statistics/meters.js';
+import {
+  type HandlerQueue,
+  type InFlight,
+  isPromise,
+  type Listing,
+  type Meter,
+  type TimeSlice,
+} from '../../../runtime/internal.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
 import { takeFilteredError } from '../../internals/exception-filters.js';
 import { summarizeError } from '../errors/handler-errors.js';
-import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
-import type { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
-import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.js';
 
 /** Receives the outcome of handler calls. */
 export interface EventRouteHost {

@@ -1,6 +1,4 @@
-import { LookupCache } from '../../../runtime/base/lookup-cache.js';
-import type { Patterns } from '../../../runtime/routing/directory/interest.js';
-import { compilePattern } from '../../../runtime/messaging/wildcards.js';
+import { compilePattern, LookupCache, type Patterns } from '../../../runtime/internal.js';
 import type { EventRoute } from './event-route.js';
 
 /** The matches of a longer name are not cached, since names come from other nodes. */

@@ -1,6 +1,4 @@
-import { describeValue } from '../../../runtime/base/errors.js';
-import type { Log } from '../../../runtime/base/log.js';
-import { describeError, type HandlerFailure, NO_GROUP } from '../../../runtime/messaging/group-messages.js';
+import { describeError, describeValue, type HandlerFailure, type Log, NO_GROUP } from '../../../runtime/internal.js';
 import type { GwyhContext } from '../../context/gwyh.context.js';
 import { describeHandlerError, summarizeError } from '../errors/handler-errors.js';
 import type { Retries } from './retries.js';

@@ -1,26 +1,32 @@
-import { runInCleanContext } from '../../../runtime/base/async-context.js';
-import { describeValue } from '../../../runtime/base/errors.js';
+import {
+  describeValue,
+  type GroupMessage,
+  type GroupPattern,
+  HandlerBacklog,
+  type HandlerFailure,
+  type HandlerQueue,
+  type IncomingGroupEvent,
+  InFlight,
+  internalsOf,
+  isPromise,
+  NO_GROUP,
+  ORDERING_KEY_HEADER,
+  readOrderingKey,
+  runInCleanContext,
+  type TimeSlice,
+} from '../../../runtime/internal.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
-import { type GroupMessage, type HandlerFailure, NO_GROUP } from '../../../runtime/messaging/group-messages.js';
-import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
-import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.js';
 import { backlogHostOf } from './backlog-host.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { reportFailedAttempt, type Thrown } from './failed-attempt.js';
-import { HandlerBacklog } from '../../../runtime/handlers/backlog/handler-backlog.js';
-import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
 import { KeyLocks } from './key-locks.js';
-import { ORDERING_KEY_HEADER, readOrderingKey } from '../../../runtime/messaging/ordering-key.js';
 import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import { longerBackoff, type Retries } from './retries.js';
 import { StuckWarnings } from './stuck-warnings.js';
-import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
 import type { HandlerHost } from '../../context/handler-host.js';
-import { isPromise } from '../../../runtime/base/is-promise.js';
 import { decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
-import { internalsOf } from '../../../runtime/node-internals.js';
 
 /** What running an event needs from the server. */
 interface GroupEventHost extends HandlerHost {

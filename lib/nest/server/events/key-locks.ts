@@ -1,5 +1,4 @@
-import type { HandlerBacklog } from '../../../runtime/handlers/backlog/handler-backlog.js';
-import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
+import type { HandlerBacklog, HandlerQueue } from '../../../runtime/internal.js';
 
 /** Lets one event of each key proceed at a time. Holds nothing for a key without unfinished events. */
 export class KeyLocks {

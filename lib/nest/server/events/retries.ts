@@ -1,8 +1,13 @@
-import { describeValue, GwyhOptionsError } from '../../../runtime/base/errors.js';
-import { MAX_ATTEMPTS } from '../../../runtime/config/option-table.js';
-import { delay, integer } from '../../../runtime/config/scalars.js';
-import { type Backoff, DEFAULT_BACKOFF } from '../../../runtime/routing/directory/handling.js';
-import type { Log } from '../../../runtime/base/log.js';
+import {
+  type Backoff,
+  DEFAULT_BACKOFF,
+  delay,
+  describeValue,
+  GwyhOptionsError,
+  integer,
+  type Log,
+  MAX_ATTEMPTS,
+} from '../../../runtime/internal.js';
 import { completeBackoff } from '../../options/backoff.js';
 
 /** How a handler of a queue group is repeated after a failure. */

@@ -1,7 +1,5 @@
-import { describeValue } from '../../../runtime/base/errors.js';
+import { describeValue, type Log, type Meter } from '../../../runtime/internal.js';
 import { type GwyhNode, OTHER_PATTERNS } from '../../../runtime/index.js';
-import type { Log } from '../../../runtime/base/log.js';
-import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
 
 const CHECK_MS = 1_000;
 

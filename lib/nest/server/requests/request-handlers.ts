@@ -1,19 +1,22 @@
 import { type MessageHandler, RpcException } from '@nestjs/microservices';
-import { ORDERING_KEY_HEADER } from '../../../runtime/messaging/ordering-key.js';
+import {
+  compilePattern,
+  InFlight,
+  internalsOf,
+  ORDERING_KEY_HEADER,
+  type ServedRequest,
+  STARTING_NAME,
+  STATUS_NAMESPACE,
+} from '../../../runtime/internal.js';
 import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import { isObservable, type Observable } from 'rxjs';
 import type { GwyhNode, IncomingRequest } from '../../../runtime/index.js';
-import type { ServedRequest } from '../../../runtime/requests/served-request.js';
-import { compilePattern } from '../../../runtime/messaging/wildcards.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import { PayloadEncoder } from '../../codec/payload-encoder.js';
 import { decodedBytes, decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
 import { isError } from '../../codec/event-types.js';
 import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
 import { describeHandlerError, hasMessage, summarizeError } from '../errors/handler-errors.js';
-import { internalsOf } from '../../../runtime/node-internals.js';
-import { STARTING_NAME, STATUS_NAMESPACE } from '../../../runtime/base/reserved-names.js';
-import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
 import { type FilteredError, takeFilteredError } from '../../internals/exception-filters.js';
 import { installHandlerObservers, observeHandler } from '../../internals/handler-calls.js';
 import { NAMESPACE } from '../../codec/request-codec.js';
