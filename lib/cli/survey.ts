@@ -7,7 +7,7 @@ import {
   type MemberInfo,
   type NodeStatus,
 } from '../runtime/index.js';
-import { internalsOf } from '../runtime/internal.js';
+import { toolInternalsOf } from '../runtime/internal.js';
 
 /** Each request may need a handshake, and a node limits how many it has pending. */
 const MAX_IN_FLIGHT = 64;
@@ -67,7 +67,7 @@ export async function askMember(node: GwyhNode, known: MemberInfo, timeoutMs: nu
     const skewMs = { min: status.clock - Date.now(), max: status.clock - askedAt };
     return {
       member: { ...known, tags: status.tags },
-      advertised: internalsOf(node).advertisedBy(id),
+      advertised: toolInternalsOf(node).advertisedBy(id),
       answer: 'ok',
       status,
       skewMs,
@@ -76,7 +76,7 @@ export async function askMember(node: GwyhNode, known: MemberInfo, timeoutMs: nu
     const answer = error instanceof GwyhUnsupportedError ? 'unsupported' : 'unreachable';
     // Gossip may have brought its name or its state in the meantime.
     const member = node.members().find(each => each.id === id) ?? known;
-    return { member, advertised: internalsOf(node).advertisedBy(id), answer };
+    return { member, advertised: toolInternalsOf(node).advertisedBy(id), answer };
   }
 }
 

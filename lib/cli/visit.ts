@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { GWYH_VISITOR, GwyhNode, type GwyhNodeOptionsInput, GwyhNotReadyError } from '../runtime/index.js';
-import { internalsOf } from '../runtime/internal.js';
+import { toolInternalsOf } from '../runtime/internal.js';
 import type { GlobalFlags } from './arguments.js';
 import { CommandError, Exit } from './exit.js';
 import { printError, stdout } from './output.js';
@@ -73,7 +73,7 @@ export async function join(node: GwyhNode, { timeout }: GlobalFlags): Promise<vo
   }
   const deadline = performance.now() + timeout;
   let known = 0;
-  while ((node.members().length > known || !internalsOf(node).wasListConfirmed) && performance.now() < deadline) {
+  while ((node.members().length > known || !toolInternalsOf(node).wasListConfirmed) && performance.now() < deadline) {
     known = node.members().length;
     await delay(SETTLE_MS);
   }

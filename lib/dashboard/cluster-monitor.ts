@@ -13,7 +13,7 @@ import {
 import { GwyhInspector, type GwyhNode, GwyhUnsupportedError, isVisitor, type NodeStatus } from '../runtime/index.js';
 import { OverviewHistory } from './overview-history.js';
 import type { ChartedOverview, MemberView, Snapshot } from './snapshot.js';
-import { internalsOf } from '../runtime/internal.js';
+import { toolInternalsOf } from '../runtime/internal.js';
 
 /** Time between status requests to one member: at least a second, and at most 50 a second in all. */
 const MIN_POLL_MS = 1_000;
@@ -212,7 +212,7 @@ export class ClusterMonitor {
   }
 
   private observationOf({ member, status, answeredAt, rates, caches, problem, shownUntil }: Entry): Observation {
-    const advertised = status?.statistics === undefined ? internalsOf(this.node).advertisedBy(member.id) : [];
+    const advertised = status?.statistics === undefined ? toolInternalsOf(this.node).advertisedBy(member.id) : [];
     const isSilent = problem === 'no answer';
     const statusAgeMs = answeredAt === undefined ? undefined : this.now() - answeredAt;
     return {

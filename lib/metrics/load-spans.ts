@@ -1,10 +1,10 @@
 import { type Span, SpanStatusCode, type Tracer } from '@opentelemetry/api';
 import type { GwyhNode } from '../runtime/index.js';
-import { internalsOf, maskKey } from '../runtime/internal.js';
+import { maskKey, toolInternalsOf } from '../runtime/internal.js';
 
 /** Covers every `GwyhCache` of the node, also those that are created later. */
 export function traceLoads(node: GwyhNode, tracer: Tracer): void {
-  internalsOf(node).interceptLoad ??= (key, load) => {
+  toolInternalsOf(node).interceptLoad ??= (key, load) => {
     const attributes = { 'gwyh.cache.key': maskKey(key) };
     return tracer.startActiveSpan('cache load', { attributes }, span => runInSpan(span, load));
   };

@@ -1,7 +1,8 @@
 // What the other parts of this library use of the runtime beyond `index.ts`. It is no entry point, and may change freely.
 
 // A node beyond its published API
-export { internalsOf, logOf, type NodeInternals } from './node-internals.js';
+export type { CacheInternals, TransportInternals } from './lifecycle/internals.js';
+export { cacheInternalsOf, logOf, toolInternalsOf, transportInternalsOf } from './node-internals.js';
 export { createNode, fallbackScopes, type HandlerActivity, type NodeScope, nodeScope } from './node-scope.js';
 
 // Also in `index.ts`. Imported from here, they stay real when an application's test mocks that entry point.

@@ -2,16 +2,18 @@ import { identityOf } from './base/identity.js';
 import { HandlerScheduler } from './handlers/scheduling/handler-scheduler.js';
 import { ListenerList } from './listeners/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
-import { INTERNALS, type NodeInternals } from './lifecycle/internals.js';
+import {
+  type CacheInternals,
+  INTERNALS,
+  type NodeInternals,
+  type ToolInternals,
+  type TransportInternals,
+} from './lifecycle/internals.js';
 import { type JoinStage, JoinState } from './members/join-state.js';
 import { isVisitor } from './members/visitor.js';
 import { Meters } from './monitoring/statistics/meters.js';
 import { Log } from './base/log.js';
 import type { GwyhLogger } from './base/logger.js';
-
-export type { GapListener } from './preambles/gaps.js';
-export type { GapTracking } from './preambles/preambles.js';
-export type { NodeInternals };
 
 type Mock = Pick<GwyhNode, 'broadcast' | 'serve' | 'isReady' | 'members' | 'on' | 'logger'>;
 
@@ -29,6 +31,10 @@ export function internalsOf(node: GwyhNode): NodeInternals {
   if (!standIns.has(identity)) standIns.set(identity, createStandIn(node));
   return standIns.get(identity)!;
 }
+
+export const transportInternalsOf: (node: GwyhNode) => TransportInternals = internalsOf;
+export const cacheInternalsOf: (node: GwyhNode) => CacheInternals = internalsOf;
+export const toolInternalsOf: (node: GwyhNode) => ToolInternals = internalsOf;
 
 /** The log of a node, or one for another logger that has the node's `mutedWarnings`. */
 export function logOf(node: GwyhNode, target?: Pick<GwyhLogger, 'warn'>): Log {

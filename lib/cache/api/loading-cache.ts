@@ -23,7 +23,7 @@ import type { Transaction } from '../writing/transaction.js';
 import { Verifier } from '../verify/verifier.js';
 import { Writer } from '../writing/writer.js';
 import { OwnLoads } from '../loading/own-loads.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 
 /** What a `GwyhCache` shares with its namespaces. Decides whether a read hits, shares a load, or loads alone. */
 export class LoadingCache implements Subscriber, LoadParts {
@@ -55,7 +55,7 @@ export class LoadingCache implements Subscriber, LoadParts {
     );
     this.verifier = new Verifier(this, this.entries);
     this.writer = new Writer(node, settings, this.client, this.recent);
-    if (settings.commitLagMs > 0) internalsOf(node).encloseHandlers?.(beginHandler);
+    if (settings.commitLagMs > 0) cacheInternalsOf(node).encloseHandlers?.(beginHandler);
     if (settings.loadDefaults.sourceLagMs > 0) this.recent.times.rememberIds();
     if (settings.loadDefaults.distribute && settings.enabled) this.distribute();
   }

@@ -6,7 +6,7 @@ import {
   GwyhUnsupportedError,
   type MemberResult,
 } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type CacheTopic } from '../base/invalidation.js';
 import { Departures } from './departures.js';
 import { encode } from './invalidation-codec.js';
@@ -27,7 +27,7 @@ export class Confirmation {
     receive: (payload: Uint8Array, from: MemberId) => void,
   ) {
     this.departures = new Departures(node);
-    internalsOf(node).serveReserved(
+    cacheInternalsOf(node).serveReserved(
       CONFIRM_REQUEST,
       request => {
         receive(request.payload, request.from.id);
@@ -44,7 +44,7 @@ export class Confirmation {
     const payload = encode(topic, invalidation);
     let results = await this.ask(payload, timeoutMs);
     // After a few seconds without a member, a node takes itself for the cluster's first, and asks nobody.
-    if (results.length === 0 && internalsOf(this.node).explainFailedJoin() !== undefined) {
+    if (results.length === 0 && cacheInternalsOf(this.node).explainFailedJoin() !== undefined) {
       await this.awaitJoin(deadline);
       results = await this.ask(payload, this.msUntil(deadline));
     }
@@ -72,7 +72,7 @@ export class Confirmation {
       if (!(error instanceof GwyhNotReadyError)) throw error;
     }
     // The node may have turned out to be a seed in the meantime, or be ready only through a visitor.
-    const cause = internalsOf(this.node).explainFailedJoin();
+    const cause = cacheInternalsOf(this.node).explainFailedJoin();
     if (cause !== undefined)
       throw new GwyhUnconfirmedError([], `The invalidation has reached nobody: this node has never joined. ${cause}`);
   }

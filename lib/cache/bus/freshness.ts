@@ -1,5 +1,5 @@
 import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
-import { type GapListener, internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf, type GapListener } from '../../runtime/internal.js';
 import { type Moment, nextSequence } from '../base/moment.js';
 import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
 
@@ -30,7 +30,7 @@ export class Freshness implements GapListener {
   }
 
   report(): FreshnessReport {
-    const connectivity = internalsOf(this.node).connectivity;
+    const connectivity = cacheInternalsOf(this.node).connectivity;
     if (connectivity?.isPartitioned) return { state: 'partitioned', ...connectivity.missing };
     return { state: this.isBehind ? 'behind' : 'current', lostAddresses: [] };
   }
@@ -39,7 +39,7 @@ export class Freshness implements GapListener {
   hasOutlived(since: Pick<Moment, 'at'>, partitionTtlMs: number): boolean {
     if (partitionTtlMs === Infinity) return false;
     const expiresAt = since.at + partitionTtlMs;
-    const partitionedUntil = internalsOf(this.node).connectivity?.partitionedUntil ?? -Infinity;
+    const partitionedUntil = cacheInternalsOf(this.node).connectivity?.partitionedUntil ?? -Infinity;
     return expiresAt <= partitionedUntil && expiresAt <= this.node.clock.now();
   }
 

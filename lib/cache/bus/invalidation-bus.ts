@@ -1,5 +1,5 @@
 import { type CacheStatus, type GwyhChannel, type GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
-import { type GapTracking, internalsOf, type NodeInternals } from '../../runtime/internal.js';
+import { type CacheInternals, cacheInternalsOf, type GapTracking } from '../../runtime/internal.js';
 import { Confirmation } from './confirmation.js';
 import type { FlushReason } from './flush-log.js';
 import { Freshness } from './freshness.js';
@@ -14,14 +14,14 @@ import { Totals } from './totals.js';
 /** Further invalidations of an isolated node are left to retransmission and `missed`. */
 const MAX_REPEATS = 1_000;
 
-const buses = new WeakMap<NodeInternals, InvalidationBus>();
+const buses = new WeakMap<CacheInternals, InvalidationBus>();
 
 /** Carries invalidations for all caches of a node. They share it, because a request name has one handler. */
 export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
   readonly confirmation: Confirmation;
   readonly freshness: Freshness;
-  readonly joinState: NodeInternals['joinState'];
+  readonly joinState: CacheInternals['joinState'];
   readonly totals: Readonly<Record<CacheTopic, Totals>>;
   /** The highest `sourceLagMs` of any load on this node. */
   longestSourceLagMs = 0;
@@ -33,14 +33,14 @@ export class InvalidationBus {
     if (node.isObserver) {
       throw new GwyhOptionsError('observer', true, 'a cache on an observer gets no invalidations. Remove the option.');
     }
-    const bus = buses.get(internalsOf(node)) ?? new InvalidationBus(node);
-    buses.set(internalsOf(node), bus);
+    const bus = buses.get(cacheInternalsOf(node)) ?? new InvalidationBus(node);
+    buses.set(cacheInternalsOf(node), bus);
     return bus;
   }
 
   /** Undefined if the node never had a cache. */
   static find(node: GwyhNode): InvalidationBus | undefined {
-    return buses.get(internalsOf(node));
+    return buses.get(cacheInternalsOf(node));
   }
 
   private constructor(private readonly node: GwyhNode) {
@@ -52,7 +52,7 @@ export class InvalidationBus {
     this.freshness = new Freshness(node, before => {
       for (const each of this.subscribers) each.flush('gap', before);
     });
-    this.gaps = internalsOf(node).trackGaps(CACHE_NAMESPACE, this.freshness);
+    this.gaps = cacheInternalsOf(node).trackGaps(CACHE_NAMESPACE, this.freshness);
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id, 'broadcast'));
     this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from, 'request'));
     serveKeys(node, tag => this.keysWithTag(tag));
@@ -64,8 +64,8 @@ export class InvalidationBus {
         return this.broadcast(topic, invalidation);
       },
     });
-    internalsOf(node).readCacheStatus = () => this.status();
-    this.joinState = internalsOf(node).joinState;
+    cacheInternalsOf(node).readCacheStatus = () => this.status();
+    this.joinState = cacheInternalsOf(node).joinState;
     // Losses from before the node joined do not raise `missed`.
     this.joinState.expectJoin(() => this.flush('join'));
     this.joinState.onChange(stage => {

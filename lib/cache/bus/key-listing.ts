@@ -2,7 +2,7 @@ import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import { meansNoCache } from './confirmation.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 
 const REQUEST = 'keys';
 
@@ -18,7 +18,7 @@ export function serveKeys(node: GwyhNode, keysWithTag: (tag: string) => string[]
     const tag = decode(request.payload)?.invalidation.id;
     return writeKeys(request, tag === undefined ? [] : keysWithTag(tag));
   };
-  internalsOf(node).serveReserved(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
+  cacheInternalsOf(node).serveReserved(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
 }
 
 /** Adds the keys that other members hold to `keys`. Resolves with the members that listed all of theirs. */

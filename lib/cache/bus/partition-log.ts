@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { internalsOf, type Log } from '../../runtime/internal.js';
+import { cacheInternalsOf, type Log } from '../../runtime/internal.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 /** Logs when a cache becomes partitioned, why, and when that ends. Returns a function that stops it. */
@@ -9,7 +9,7 @@ export function logPartitions(
   { logger, partitionTtlMs }: { readonly logger: Log; readonly partitionTtlMs: number },
 ): () => void {
   const type = CACHE_TYPES[topic];
-  return internalsOf(node).onPartition(cause => {
+  return cacheInternalsOf(node).onPartition(cause => {
     if (cause === undefined) {
       node.logger.log(`${type} is no longer partitioned. Entries have their full lifetime.`);
     } else if (partitionTtlMs === Infinity) {

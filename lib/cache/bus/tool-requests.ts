@@ -1,6 +1,6 @@
 /** Both sides of the requests with which a tool looks into the caches of an instance, and mends them. */
 import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
-import { internalsOf, replyJson, requestJson } from '../../runtime/internal.js';
+import { cacheInternalsOf, replyJson, requestJson } from '../../runtime/internal.js';
 import { type CacheName, type Target, targetsOf } from '../base/cache-name.js';
 import type { PrefixChecks } from '../base/check-counts.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
@@ -33,9 +33,9 @@ export function serveTools(node: GwyhNode, handlers: ToolHandlers): void {
     request.end();
   };
   const options = { namespace: CACHE_NAMESPACE, advertise: false };
-  internalsOf(node).serveReserved(FIND_REQUEST, find, options);
-  internalsOf(node).serveReserved(CHECKS_REQUEST, request => replyJson(request, handlers.checks()), options);
-  internalsOf(node).serveReserved(BROADCAST_REQUEST, broadcast, options);
+  cacheInternalsOf(node).serveReserved(FIND_REQUEST, find, options);
+  cacheInternalsOf(node).serveReserved(CHECKS_REQUEST, request => replyJson(request, handlers.checks()), options);
+  cacheInternalsOf(node).serveReserved(BROADCAST_REQUEST, broadcast, options);
 }
 
 /** The caches of one member. Methods reject like `GwyhNode.request()`, with a GwyhNoHandlerError if it has none. */

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import { UNKNOWN_SERVICE } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 import { maxLoads } from '../base/cache-options.js';
 import { CACHE_NAMESPACE } from '../base/invalidation.js';
 import type { EntryStore } from '../entries/entry-store.js';
@@ -50,7 +50,7 @@ export class Distribution implements FetchParts {
     this.localIds = new LRUCache({ maxSize: maxLoads(settings), sizeCalculation: () => 1 });
     this.home = new Home(node, client, entries);
     this.stopServing = isFirst ? this.serve(requestName) : undefined;
-    const isNamed = internalsOf(node).kind === 'node' && node.instance.service !== UNKNOWN_SERVICE;
+    const isNamed = cacheInternalsOf(node).kind === 'node' && node.instance.service !== UNKNOWN_SERVICE;
     if (isFirst && isNamed) node.logger.log(this.replicas.describe());
   }
 
@@ -77,6 +77,6 @@ export class Distribution implements FetchParts {
 
   private serve(name: string): () => void {
     const options = { namespace: CACHE_NAMESPACE };
-    return internalsOf(this.cache.node).serveReserved(name, request => this.home.serve(request), options);
+    return cacheInternalsOf(this.cache.node).serveReserved(name, request => this.home.serve(request), options);
   }
 }

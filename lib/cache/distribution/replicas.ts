@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 import type { CacheSettings } from '../base/cache-options.js';
 import { CACHE_NAMESPACE, digestOf, type MemberId } from '../base/invalidation.js';
 
@@ -24,7 +24,7 @@ export class Replicas {
     private readonly settings: CacheSettings,
   ) {
     const { namespace, distributeAcrossZones } = settings;
-    const traits = [namespace, internalsOf(node).distinguishingScript, distributeAcrossZones];
+    const traits = [namespace, cacheInternalsOf(node).distinguishingScript, distributeAcrossZones];
     this.requestName = `fetch ${FORMAT} ${digestOf(JSON.stringify(traits))}`;
     this.zones = distributeAcrossZones ? undefined : [node.zone];
   }
@@ -54,7 +54,7 @@ export class Replicas {
 
   describe(): string {
     const { node } = this;
-    const script = internalsOf(node).distinguishingScript;
+    const script = cacheInternalsOf(node).distinguishingScript;
     const place = this.zones === undefined ? 'in all zones' : `in the zone ${JSON.stringify(node.zone)}`;
     const sharing = `GwyhCache shares values with the instances of the service ${JSON.stringify(node.instance.service)} ${place}`;
     if (script === undefined) return `${sharing}.`;
@@ -62,6 +62,6 @@ export class Replicas {
   }
 
   private find(id: string, zones: readonly string[] | undefined): MemberId | undefined {
-    return internalsOf(this.node).findReplicaByKey(CACHE_NAMESPACE, this.requestName, id, zones);
+    return cacheInternalsOf(this.node).findReplicaByKey(CACHE_NAMESPACE, this.requestName, id, zones);
   }
 }

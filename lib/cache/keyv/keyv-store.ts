@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
-import { internalsOf, KEYV_STORE } from '../../runtime/internal.js';
+import { cacheInternalsOf, KEYV_STORE } from '../../runtime/internal.js';
 import {
   type GwyhKeyvStoreOptions,
   KEYV_OPTIONS,
@@ -200,7 +200,7 @@ export class GwyhKeyvStore extends EventEmitter {
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';
       this.keyv.ttl = this.entries.parseTtl(findModuleTtl(node, this));
-      this.owesTtlWarning = internalsOf(node).listProviders === undefined;
+      this.owesTtlWarning = cacheInternalsOf(node).listProviders === undefined;
       this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
     }
     return this.isInCacheModule;
@@ -223,7 +223,7 @@ export class GwyhKeyvStore extends EventEmitter {
 
 /** CacheModule gives its `ttl` only to a Keyv that it creates, so this looks for the options that list the store. */
 function findModuleTtl(node: GwyhNode, store: GwyhKeyvStore): number | string | undefined {
-  for (const provider of internalsOf(node).listProviders?.() ?? []) {
+  for (const provider of cacheInternalsOf(node).listProviders?.() ?? []) {
     if (!storesOf(provider).some(each => isProxyOf(each, store))) continue;
     const { ttl } = provider as { ttl?: unknown };
     if (typeof ttl === 'number' || typeof ttl === 'string') return ttl;
@@ -233,13 +233,13 @@ function findModuleTtl(node: GwyhNode, store: GwyhKeyvStore): number | string | 
 
 /** The Keyvs around the store in the application's cache managers. `@nestjs/cache-manager` 3 always creates one. */
 function findWrappers(node: GwyhNode, store: GwyhKeyvStore): Keyv[] {
-  const listed = (internalsOf(node).listProviders?.() ?? []).flatMap(storesOf);
+  const listed = (cacheInternalsOf(node).listProviders?.() ?? []).flatMap(storesOf);
   return listed.filter((each): each is Keyv => isWrapperOf(each, store));
 }
 
 /** Whether a cache manager of the application lists the store together with another, such as Redis. */
 function hasSecondStore(node: GwyhNode, store: GwyhKeyvStore): boolean {
-  const lists = (internalsOf(node).listProviders?.() ?? []).map(storesOf);
+  const lists = (cacheInternalsOf(node).listProviders?.() ?? []).map(storesOf);
   return lists.some(list => list.length > 1 && list.some(each => isProxyOf(each, store) || isWrapperOf(each, store)));
 }
 

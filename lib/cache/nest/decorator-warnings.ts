@@ -1,7 +1,7 @@
 import { quoteKey } from '../base/invalidation.js';
 import { storageOf } from '../api/cache-namespace.js';
 import { type Call, hasDecorator } from './method-decoration.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 
 /** As other libraries fill them in: `{0}`, `${id}`, `#id`, `$1`, `%s` and `/:id`. */
 const PLACEHOLDER = /\{[\w.[\] ]*\}|#[a-z]|\$\d|%[sd]|\/:[a-z]/;
@@ -22,7 +22,7 @@ export function warnOfKeyvStore({ cache, label, instance }: Call): void {
   const storage = storageOf(cache);
   if (storage === undefined || storage.counters.misses > 0) return;
   if (![...storage.client.bus.subscribers].some(({ topic }) => topic === 'keyv')) return;
-  const providers = [instance, ...(internalsOf(storage.node).listProviders?.() ?? [])];
+  const providers = [instance, ...(cacheInternalsOf(storage.node).listProviders?.() ?? [])];
   if (providers.some(provider => hasDecorator(provider, '@GwyhCached()'))) return;
   storage.settings.logger.warn(
     'GWYH_KEYV_NOT_INVALIDATED',

@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 import { CACHE_NAMESPACE, type Invalidation } from '../base/invalidation.js';
 import { currentScope } from './scope.js';
 
@@ -50,7 +50,7 @@ export class EarlyInvalidations {
 }
 
 function countOpenCalls(node: GwyhNode, change: 1 | -1): void {
-  const internals = internalsOf(node);
+  const internals = cacheInternalsOf(node);
   const count = (openCalls.get(internals) ?? 0) + change;
   openCalls.set(internals, count);
   internals.setBeforeMessage(count === 0 ? undefined : namespace => beforeMessage(node, namespace));

@@ -3,7 +3,7 @@ import { type BroadcastMeta, decodeEvent, GWYH_VISITOR, matchesPattern } from '.
 import { shortId, toJson } from '../output.js';
 import { printStream, type StreamFlags } from '../stream.js';
 import { LASTING, visit } from '../visit.js';
-import { internalsOf } from '../../runtime/internal.js';
+import { toolInternalsOf } from '../../runtime/internal.js';
 
 interface WatchFlags extends StreamFlags {
   readonly zone?: string;
@@ -23,8 +23,8 @@ export function watch(filter: unknown, flags: WatchFlags): Promise<number> {
       };
       if (typeof filter !== 'string') return void node.onBroadcast((payload, meta) => onEvent({ ...meta, payload }));
       // Emitters then send nothing else, which matters on a slow link.
-      internalsOf(node).announceInterest(onEvent, { names: [], wildcards: [filter] });
-      internalsOf(node).onBroadcastEvent(onEvent);
+      toolInternalsOf(node).announceInterest(onEvent, { names: [], wildcards: [filter] });
+      toolInternalsOf(node).onBroadcastEvent(onEvent);
     }),
   );
 }

@@ -1,11 +1,11 @@
 import type { ReplaySubject } from 'rxjs';
 import type { GwyhNode } from '../../runtime/index.js';
 import { followStatus, type GwyhStatus } from '../monitoring/gwyh.events.js';
-import { type Expectation, InFlight, internalsOf, type NodeInternals } from '../../runtime/internal.js';
+import { type Expectation, InFlight, type TransportInternals, transportInternalsOf } from '../../runtime/internal.js';
 
 interface Attachment {
   readonly node: GwyhNode;
-  readonly internals: NodeInternals;
+  readonly internals: TransportInternals;
 }
 
 /** A client's node, and whether the client has seen it running. */
@@ -32,19 +32,19 @@ export class ClientConnection {
     return (this.current ?? this.attach()).node;
   }
 
-  get internals(): NodeInternals {
+  get internals(): TransportInternals {
     return (this.current ?? this.attach()).internals;
   }
 
   /** Undefined if there is no node yet. Unlike `node`, it creates none. */
-  get meters(): NodeInternals['meters'] | undefined {
+  get meters(): TransportInternals['meters'] | undefined {
     return this.current?.internals.meters;
   }
 
   attach(): Attachment {
     const node = this.getNode();
-    internalsOf(node).expectGroups(this.expected);
-    this.current = { node, internals: internalsOf(node) };
+    transportInternalsOf(node).expectGroups(this.expected);
+    this.current = { node, internals: transportInternalsOf(node) };
     return this.current;
   }
 

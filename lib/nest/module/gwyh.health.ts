@@ -1,4 +1,4 @@
-import { formatEndpoint, internalsOf, isUnset, toBoolean } from '../../runtime/internal.js';
+import { formatEndpoint, isUnset, toBoolean, transportInternalsOf } from '../../runtime/internal.js';
 import type { GwyhNode, NodeId, WithStrings } from '../../runtime/index.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 
@@ -81,7 +81,7 @@ export class GwyhHealthIndicator {
   private reasonDown(requireReady: boolean, requireJoin: boolean): string | undefined {
     if (!this.server.isListening) return 'not listening: the application is starting or shutting down';
     if (this.node.isClosed) return 'the node was closed';
-    const cause = requireJoin ? internalsOf(this.node).explainPendingJoin() : undefined;
+    const cause = requireJoin ? transportInternalsOf(this.node).explainPendingJoin() : undefined;
     if (cause !== undefined) return `not joined yet, and not among its own seeds. ${cause}`;
     return requireReady && !this.node.isReady ? 'not connected to any other node' : undefined;
   }

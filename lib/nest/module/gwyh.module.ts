@@ -35,7 +35,7 @@ import {
   type GwyhClassClientRegistration,
   type GwyhClientRegistration,
 } from './service-clients.js';
-import { identityOf, internalsOf, logOf, noteOptionsProvider } from '../../runtime/internal.js';
+import { identityOf, logOf, noteOptionsProvider, transportInternalsOf } from '../../runtime/internal.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
@@ -104,7 +104,7 @@ export class GwyhModule
       lastHook,
       instance => instance === lastHook || instance instanceof GwyhModule || instance instanceof GwyhHookOrderModule,
     );
-    this[KILL_DEADLINE] = new KillDeadline(settings.gracePeriodMs, () => internalsOf(node).announceEnd());
+    this[KILL_DEADLINE] = new KillDeadline(settings.gracePeriodMs, () => transportInternalsOf(node).announceEnd());
     setHookOrder(moduleRef, 'stop-first');
     lastHook.add(() => this.leave());
   }
@@ -201,7 +201,7 @@ export class GwyhModule
   /** An overdue application may be killed at any moment, or may go on sending for minutes. */
   private async [PREPARE_FOR_KILL](): Promise<void> {
     await this.server.close();
-    await internalsOf(this.node).endGracePeriod();
+    await transportInternalsOf(this.node).endGracePeriod();
   }
 
   private async leave(): Promise<void> {
@@ -212,7 +212,7 @@ export class GwyhModule
     const client: Partial<GwyhClientProxy> = this.client;
     await client.settled?.(this.settings.gracePeriodMs);
     await client.close?.();
-    internalsOf(this.node).closedMessage = SHUT_DOWN;
+    transportInternalsOf(this.node).closedMessage = SHUT_DOWN;
     await this.node.close();
     this[KILL_DEADLINE].stop();
     // Closing the node fails the emits that are still queued.

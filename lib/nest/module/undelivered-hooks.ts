@@ -2,12 +2,12 @@ import type { ModulesContainer } from '@nestjs/core';
 import {
   groupEventId,
   InFlight,
-  internalsOf,
   type Log,
   logOf,
   type Loss,
   nodeScope,
   ORDERING_KEY_HEADER,
+  transportInternalsOf,
 } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import { decodeEvent } from '../codec/event-codec.js';
@@ -33,7 +33,7 @@ export class UndeliveredHooks {
     private readonly settings: ModuleSettings,
   ) {
     this.logger = logOf(node, settings.logger);
-    internalsOf(node).setLossListener(
+    transportInternalsOf(node).setLossListener(
       loss => this.add(loss),
       () => this.hasMethods(),
     );
@@ -48,14 +48,14 @@ export class UndeliveredHooks {
   start(): void {
     ON_UNDELIVERED.checkScopes(this.modules);
     this.methods = ON_UNDELIVERED.find(this.modules, this.logger);
-    if (this.methods.length > 0) internalsOf(this.node).becomeHeir();
+    if (this.methods.length > 0) transportInternalsOf(this.node).becomeHeir();
   }
 
   /** The node closes after all shutdown hooks, when a method would find its database closed. This reports earlier. */
   async settleEvents(): Promise<void> {
     this.methods = ON_UNDELIVERED.find(this.modules, this.logger);
     if (this.methods.length === 0) return;
-    await internalsOf(this.node).settleEvents();
+    await transportInternalsOf(this.node).settleEvents();
     await this.finish();
   }
 

@@ -5,7 +5,6 @@ import {
   createNode,
   hasWildcards,
   integer,
-  internalsOf,
   type Log,
   logOf,
   MAX_CONCURRENCY,
@@ -13,6 +12,7 @@ import {
   parseQueue,
   readOptions,
   SERVER_OPTIONS,
+  transportInternalsOf,
 } from '../../runtime/internal.js';
 import { resolveBackoff } from '../options/backoff.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from '../options/gwyh.constants.js';
@@ -81,7 +81,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     observeExceptionFilters(context => context instanceof GwyhContext);
     const [node, options] = isNode(source, given) ? [source, given ?? {}] : createOwnNode(source);
     this.node = node;
-    internalsOf(node).encloseHandlers = encloseHandlers;
+    transportInternalsOf(node).encloseHandlers = encloseHandlers;
     this.ownsNode = node !== source;
     if (this.ownsNode && 'handlers' in options && options.handlers === 'none') this.accepts = () => false;
     this.logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
@@ -232,7 +232,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       this.requestHandlers.drain(this.gracePeriodMs),
       this.events.groups.drain(this.gracePeriodMs),
       // The events that have arrived should still find the application's connections open.
-      internalsOf(this.node).awaitLoopBacklog(),
+      transportInternalsOf(this.node).awaitLoopBacklog(),
     ]);
   }
 
@@ -314,7 +314,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.events.stopIntake();
     this.endStatus?.();
     this.endStatus = undefined;
-    const backlog = internalsOf(this.node).awaitLoopBacklog();
+    const backlog = transportInternalsOf(this.node).awaitLoopBacklog();
     if (backlog !== undefined) await backlog;
     this.beginGracePeriod();
     const running = await this.events.finish(this.graceEndsAt!);

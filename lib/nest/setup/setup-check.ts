@@ -1,5 +1,5 @@
 import type { ModulesContainer } from '@nestjs/core';
-import { internalsOf, isTestWorker, type Log, udpNetwork } from '../../runtime/internal.js';
+import { isTestWorker, type Log, transportInternalsOf, udpNetwork } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import { checkCachedRoutes, checkCacheImports, checkUnlistedOrm } from './cache-module-checks.js';
 import { checkKeyvStores } from './keyv-store-check.js';
@@ -36,7 +36,7 @@ export class SetupCheck {
 
   /** An e2e test may have the application's key, but does not run its main.ts. */
   private get isDeployed(): boolean {
-    return internalsOf(this.node).hasKeys && this.node.clock === udpNetwork && !isTestWorker(process.env);
+    return transportInternalsOf(this.node).hasKeys && this.node.clock === udpNetwork && !isTestWorker(process.env);
   }
 }
 

@@ -21,39 +21,19 @@ import type { Log } from '../base/log.js';
 /** The node's property. A subclass cannot have taken a symbol, and the ESM and CommonJS builds share a registered one. */
 export const INTERNALS = Symbol.for('nestjs-gwyh.internals');
 
-/**
- * All that this library uses of a node beyond its published API. Get it with `internalsOf()`. A Proxy around the node
- * passes this object on as it is, so a map can have it as a key, and must not have the node.
- */
-export interface NodeInternals {
-  readonly kind: 'node' | 'stand-in';
-  readonly logger: Log;
-  readonly meters: Meters;
-  readonly handlerScheduler: HandlerScheduler;
-  readonly labels: Pick<MemberLabels, 'labelOf'>;
-  readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
-  /** Undefined until the node has started. */
-  readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing'> | undefined;
-  /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
-  readonly wasListConfirmed: boolean;
-  /** Whether the node has announced its end. */
-  readonly isEnding: boolean;
-  /** Whether the node has a cluster key. */
-  readonly hasKeys: boolean;
-  /** The main script, if the service name is only that of a package.json, which several applications may share. */
-  readonly distinguishingScript: string | undefined;
-
-  /** The message of the errors after `close()`. `GwyhModule` sets it. */
-  closedMessage?: string;
+/** What the Nest layer and the cache both use. */
+interface SharedInternals {
   /** Lists the application's provider instances: all, or the singletons that have a token. `GwyhModule` sets it. */
   listProviders?: (token?: unknown) => unknown[];
   /** Has each handler call of this process run in an enclosure from now on. The Nest layer sets it. */
   encloseHandlers?: (begin: BeginEnclosure) => void;
-  /** The node's first cache sets it. */
-  readCacheStatus?: () => CacheStatus[];
-  /** Wraps each call of a cache's loader, and must call `load` once before it returns. Tracing sets it. */
-  interceptLoad?: (key: string, load: () => Promise<unknown>) => Promise<unknown>;
 
+  /** Like `serve()`, but also in this library's own namespaces. */
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void;
+}
+
+/** What the Nest layer uses to emit events. */
+interface EmitterInternals {
   /**
    * Broadcasts an event and, unless that fails at once, sends it to one member of each queue group that handles the
    * pattern. The promise also waits for groups that are behind.
@@ -82,10 +62,12 @@ export interface NodeInternals {
   becomeHeir(): void;
   /** See `Messaging.settleEvents()`. */
   settleEvents(): Promise<void>;
-  /** See `Messaging.announceEnd()`. */
-  announceEnd(): void;
-  /** See `Messaging.endGracePeriod()`. */
-  endGracePeriod(): Promise<void>;
+}
+
+/** What the Nest layer uses to run handlers. */
+interface ListenerInternals {
+  readonly handlerScheduler: HandlerScheduler;
+  readonly labels: Pick<MemberLabels, 'labelOf'>;
 
   /** Like `onBroadcast()`, but allocates no payload view. The bytes are valid until the listener returns. */
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;
@@ -98,8 +80,6 @@ export interface NodeInternals {
   joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void;
   /** See `OwnGroups.listen()`. */
   listenAsService(listener: GroupListener, patterns?: Patterns): void;
-  /** Like `serve()`, but also in this library's own namespaces. */
-  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void;
   /** Lets the node follow the backlog of a layer above it. */
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
   /** Tells an origin to slow down, because its events wait in that backlog. */
@@ -110,6 +90,40 @@ export interface NodeInternals {
   refuseWaitingRequests(): void;
   /** Raises `missed` for events that the node received, but that a layer above it dropped. */
   reportMissed(info: MissedInfo, lane?: string): void;
+}
+
+/** What the Nest layer uses of a node. Get it with `transportInternalsOf()`. */
+export interface TransportInternals extends SharedInternals, EmitterInternals, ListenerInternals {
+  readonly meters: Meters;
+  /** Whether the node has a cluster key. */
+  readonly hasKeys: boolean;
+  /** The message of the errors after `close()`. `GwyhModule` sets it. */
+  closedMessage?: string;
+
+  /** See `RunningNode.explainPendingJoin()`. */
+  explainPendingJoin(): string | undefined;
+  /** See `Messaging.announceEnd()`. */
+  announceEnd(): void;
+  /** See `Messaging.endGracePeriod()`. */
+  endGracePeriod(): Promise<void>;
+}
+
+/** What the cache uses of a node. Get it with `cacheInternalsOf()`. */
+export interface CacheInternals extends SharedInternals {
+  readonly kind: 'node' | 'stand-in';
+  readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
+  /** Undefined until the node has started. */
+  readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing'> | undefined;
+  /** Whether the node has announced its end. */
+  readonly isEnding: boolean;
+  /** The main script, if the service name is only that of a package.json, which several applications may share. */
+  readonly distinguishingScript: string | undefined;
+
+  /** The node's first cache sets it. */
+  readCacheStatus?: () => CacheStatus[];
+  /** Wraps each call of a cache's loader, and must call `load` once before it returns. Tracing sets it. */
+  interceptLoad?: (key: string, load: () => Promise<unknown>) => Promise<unknown>;
+
   /**
    * Calls the listener with the cause when the node becomes partitioned or already is, and with undefined when that
    * ends. Returns a function that removes it.
@@ -121,13 +135,25 @@ export interface NodeInternals {
   setBeforeMessage(callback: BeforeMessage | undefined): void;
   /** See `EnginePump.whenInputHandled()`. */
   whenInputHandled(): Promise<void> | undefined;
-
   /** See `RequestClient.findByKey()`. Considers the members of this service that advertise the name, by default in all zones. */
   findReplicaByKey(namespace: string, name: string, key: string, zones?: readonly string[]): NodeId | undefined;
-  /** The requests and queue groups that a member advertises. Needs no answer from it, and works with release 0.2.0. */
-  advertisedBy(id: NodeId): PatternInfo[];
   /** See `RunningNode.explainFailedJoin()`. */
   explainFailedJoin(): string | undefined;
-  /** See `RunningNode.explainPendingJoin()`. */
-  explainPendingJoin(): string | undefined;
+}
+
+/** What the command line, the dashboard and tracing use of a node. Get it with `toolInternalsOf()`. */
+export interface ToolInternals
+  extends Pick<ListenerInternals, 'onBroadcastEvent' | 'announceInterest'>, Pick<CacheInternals, 'interceptLoad'> {
+  /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
+  readonly wasListConfirmed: boolean;
+  /** The requests and queue groups that a member advertises. Needs no answer from it, and works with release 0.2.0. */
+  advertisedBy(id: NodeId): PatternInfo[];
+}
+
+/**
+ * All that this library uses of a node beyond its published API. Each user sees only its own part of this one object.
+ * A Proxy around the node passes the object on as it is, so a map can have it as a key, and must not have the node.
+ */
+export interface NodeInternals extends TransportInternals, CacheInternals, ToolInternals {
+  readonly logger: Log;
 }

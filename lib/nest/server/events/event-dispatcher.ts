@@ -7,16 +7,16 @@ import {
   type HandlerQueue,
   type IncomingGroupEvent,
   InFlight,
-  internalsOf,
   isPromise,
   type Listing,
   type Meter,
-  type NodeInternals,
   ORDERING_KEY_HEADER,
   readOrderingKey,
   runInCleanContext,
   ThrottledWarning,
   type TimeSlice,
+  type TransportInternals,
+  transportInternalsOf,
 } from '../../../runtime/internal.js';
 import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
 import {
@@ -78,7 +78,7 @@ export class EventDispatcher implements EventRouteHost {
   /** Those outside queue groups. */
   private plainRouter = new EventRouter();
   private readonly listings: Listing[] = [];
-  private readonly internals: NodeInternals;
+  private readonly internals: TransportInternals;
   private readonly loggedPatterns = new Set<string>();
   private readonly undecodable: ThrottledWarning;
   private readonly counters = { eventsHandled: 0, eventsWithoutHandler: 0, eventsUndecodable: 0, handlerErrors: 0 };
@@ -95,7 +95,7 @@ export class EventDispatcher implements EventRouteHost {
     private readonly host: EventDispatcherHost,
   ) {
     const { logger, deserializer, maxHandlerBacklogBytes } = host;
-    this.internals = internalsOf(node);
+    this.internals = transportInternalsOf(node);
     this.slice = this.internals.handlerScheduler.slice;
     this.backlog = new HandlerBacklog(backlogHostOf(node), maxHandlerBacklogBytes, logger);
     this.locks = new KeyLocks(this.backlog);

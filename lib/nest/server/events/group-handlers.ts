@@ -7,13 +7,13 @@ import {
   type HandlerQueue,
   type IncomingGroupEvent,
   InFlight,
-  internalsOf,
   isPromise,
   NO_GROUP,
   ORDERING_KEY_HEADER,
   readOrderingKey,
   runInCleanContext,
   type TimeSlice,
+  transportInternalsOf,
 } from '../../../runtime/internal.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
 import { backlogHostOf } from './backlog-host.js';
@@ -63,7 +63,7 @@ export class GroupHandlers {
     private readonly host: GroupEventHost,
   ) {
     this.backlog = new HandlerBacklog(backlogHostOf(node), host.maxHandlerBacklogBytes, host.logger, true);
-    this.slice = internalsOf(node).handlerScheduler.slice;
+    this.slice = transportInternalsOf(node).handlerScheduler.slice;
     this.locks = new KeyLocks(this.backlog, Infinity);
     this.stuck = new StuckWarnings(node, host.logger);
   }
@@ -120,7 +120,7 @@ export class GroupHandlers {
         'This server was closed, so its node has left its queue groups. Create a new node.',
       );
     }
-    this.leave ??= internalsOf(node).joinGroups([...this.patterns.values()], (message, event) =>
+    this.leave ??= transportInternalsOf(node).joinGroups([...this.patterns.values()], (message, event) =>
       this.receive(message, event),
     );
   }
@@ -172,7 +172,7 @@ export class GroupHandlers {
       isArriving = false;
       running.end();
     });
-    const loopBacklog = internalsOf(node).awaitLoopBacklog();
+    const loopBacklog = transportInternalsOf(node).awaitLoopBacklog();
     if (loopBacklog !== undefined) await this.awaitLoop(loopBacklog, timeoutMs / 2);
     // The second half is left to the handlers that have started.
     if (!(await this.settled(timeoutMs / 2))) {

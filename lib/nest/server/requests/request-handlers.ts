@@ -2,11 +2,11 @@ import { type MessageHandler, RpcException } from '@nestjs/microservices';
 import {
   compilePattern,
   InFlight,
-  internalsOf,
   ORDERING_KEY_HEADER,
   type ServedRequest,
   STARTING_NAME,
   STATUS_NAMESPACE,
+  transportInternalsOf,
 } from '../../../runtime/internal.js';
 import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import { isObservable, type Observable } from 'rxjs';
@@ -117,7 +117,7 @@ export class RequestHandlers {
         'This server was closed, so its node no longer takes requests. Create a new node.',
       );
     }
-    const internals = internalsOf(this.node);
+    const internals = transportInternalsOf(this.node);
     for (const [pattern, entry] of this.handlers) {
       const options = {
         namespace: NAMESPACE,
@@ -147,7 +147,7 @@ export class RequestHandlers {
     void this.node.drain();
     this.endlessAfterMs = timeoutMs / 2;
     for (const stream of this.streams) this.endIfEndless(stream);
-    const internals = internalsOf(this.node);
+    const internals = transportInternalsOf(this.node);
     const backlog = internals.awaitLoopBacklog();
     if (backlog !== undefined) await backlog;
     await this.inFlight.settled(timeoutMs);
