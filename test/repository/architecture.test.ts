@@ -17,7 +17,7 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
     packages: /^(prom-client|@opentelemetry\/api|@nestjs\/microservices|rxjs(\/operators)?)$/,
   },
   testing: { parts: ['cache', 'runtime', 'engine'], packages: /^@nestjs\/(common|core)$/ },
-  nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
+  nest: { parts: ['runtime'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
   warnings: { parts: ['runtime'], packages: /^$/ },
   overview: { parts: ['runtime'], packages: /^$/ },
   dashboard: { parts: ['runtime', 'overview'], packages: /^(node:.*|cytoscape)$/ },
@@ -26,6 +26,24 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
     packages: /^(node:.*|commander|dotenv)$/,
   },
   'index.ts': { parts: ['nest', 'runtime'], packages: /^$/ },
+};
+
+/** The only files of these parts that another part may import. */
+const INDEXES: Record<string, string[]> = {
+  engine: ['index.ts'],
+  runtime: ['index.ts', 'internal.ts'],
+  overview: ['index.ts', 'views.ts'],
+  dashboard: ['index.ts'],
+  warnings: ['catalogue.ts', 'entry.ts'],
+};
+
+/** The part of a node's internals that each part may ask for. */
+const INTERNALS: Record<string, string> = {
+  nest: 'transportInternalsOf',
+  cache: 'cacheInternalsOf',
+  cli: 'toolInternalsOf',
+  dashboard: 'toolInternalsOf',
+  metrics: 'toolInternalsOf',
 };
 
 /** The folders of a part, lowest first. Each imports only itself and those before it. */
@@ -198,10 +216,30 @@ function upwardImports(sources: Sources) {
   });
 }
 
-function importsOfInternals(sources: Sources) {
-  return importsOf(sources).filter(
-    ({ file, target }) => partOf(file) !== 'engine' && partOf(target) === 'engine' && target !== 'engine/index.ts',
-  );
+function importsPastIndexes(sources: Sources) {
+  return importsOf(sources).filter(({ file, target, isPackage }) => {
+    const part = partOf(target);
+    if (isPackage || part === partOf(file)) return false;
+    if (part === 'cache' && partOf(file) === 'cli') return target !== 'cache/tools.ts';
+    return part in INDEXES && !INDEXES[part].includes(posix.relative(part, target));
+  });
+}
+
+/** The names in each list that the pattern captures. */
+function namesIn(code: string, pattern: RegExp): string[] {
+  return [...code.matchAll(pattern)].flatMap(([, list]) => list.match(/\b(?!type\b)\w+/g) ?? []);
+}
+
+function unusedInternalExports(sources: Sources): string[] {
+  const used = new Set(namesIn(Object.values(sources).join('\n'), /\{([^{}]*)\} from '[./]+runtime\/internal\.js'/g));
+  return namesIn(sources['runtime/internal.ts'], /\{([^{}]*)\} from/g).filter(name => !used.has(name));
+}
+
+function foreignNodeInternals(sources: Sources): string[] {
+  return Object.keys(sources).filter(file => {
+    const names = sources[file].match(/\b\w+InternalsOf\b/g) ?? [];
+    return partOf(file) !== 'runtime' && names.some(name => name !== INTERNALS[partOf(file)]);
+  });
 }
 
 function deepImportsOfNest(sources: Sources) {
@@ -249,73 +287,9 @@ it('every file belongs to a listed part and layer', () => {
   );
 });
 
-it('the command line and the dashboard import only entry points and a few helpers', () => {
-  const targets = importsOf(library)
-    .filter(
-      ({ file, target, isPackage }) =>
-        /^(cli|dashboard|overview)\//.test(file) && !isPackage && partOf(file) !== partOf(target),
-    )
-    .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(
-    new Set([
-      'index.ts',
-      'runtime/index.ts',
-      'runtime/config/spelling.ts',
-      'runtime/node-internals.ts',
-      'cache/tools.ts',
-      'overview/index.ts',
-      'overview/views.ts',
-      'dashboard/index.ts',
-      'warnings/catalogue.ts',
-      'warnings/entry.ts',
-    ]),
-  );
-});
-
-it('the adapters import only the entry point and a few helpers', () => {
-  const targets = importsOf(library)
-    .filter(({ file, target, isPackage }) => partOf(file) === 'adapters' && !isPackage && partOf(target) !== 'adapters')
-    .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(
-    new Set([
-      'index.ts',
-      'runtime/base/identity.ts',
-      'runtime/base/log-throttle.ts',
-      'runtime/base/warning-codes.ts',
-      'runtime/node-internals.ts',
-    ]),
-  );
-});
-
 it('no file reads a private field of a node, or has a node as the key of a map', () => {
   const pattern = /\bnode[!?.]*\['|(Map|Set)<GwyhNode\b/;
   expect(Object.keys(library).filter(file => pattern.test(library[file]))).toEqual([]);
-});
-
-it('the cache imports only the entry point and a few helpers', () => {
-  const targets = importsOf(library)
-    .filter(({ file, target, isPackage }) => partOf(file) === 'cache' && !isPackage && partOf(target) === 'runtime')
-    .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(
-    new Set([
-      'runtime/index.ts',
-      'runtime/node-internals.ts',
-      'runtime/base/log.ts',
-      'runtime/base/log-throttle.ts',
-      'runtime/base/warning-codes.ts',
-      'runtime/base/identity.ts',
-      'runtime/base/handler-enclosure.ts',
-      'runtime/base/is-promise.ts',
-      'runtime/base/mask-key.ts',
-      'runtime/base/options-providers.ts',
-      'runtime/base/reserved-names.ts',
-      'runtime/base/setup-marks.ts',
-      'runtime/base/text-size.ts',
-      'runtime/network/background-timer.ts',
-      'runtime/internal.ts',
-      'runtime/requests/status/json-requests.ts',
-    ]),
-  );
 });
 
 describe.each([
@@ -336,7 +310,22 @@ describe.each([
   ],
   ['an import of a higher part', upwardImports, 'runtime/index.ts', "import('../nest/errors/gwyh.errors.js');"],
   ['an import of an unlisted package', upwardImports, 'engine/engine.ts', "import 'node:fs';"],
-  ['an import of engine internals', importsOfInternals, 'runtime/index.ts', "import '../engine/base/fifo.js';"],
+  ['an import of engine internals', importsPastIndexes, 'runtime/index.ts', "import '../engine/base/fifo.js';"],
+  ["an import past the runtime's indexes", importsPastIndexes, 'cache/index.ts', "import '../runtime/base/log.js';"],
+  ["a command's import of cache internals", importsPastIndexes, 'cli/main.ts', "import '../cache/base/race.js';"],
+  [
+    'an import of the engine by the Nest layer',
+    upwardImports,
+    'nest/client/gwyh.client.ts',
+    "import '../../engine/index.js';",
+  ],
+  [
+    'an unused export of the internal index',
+    unusedInternalExports,
+    'runtime/internal.ts',
+    "export { Router } from './router.js';",
+  ],
+  ["a use of another part's node internals", foreignNodeInternals, 'cache/index.ts', 'transportInternalsOf(node);'],
   ["a use of the engine's context", reachesIntoEngine, 'runtime/index.ts', "engine['context'].timers.clear();"],
   ["a write to the engine's clock", reachesIntoEngine, 'runtime/index.ts', 'engine.now = now;'],
   ["a write to the engine's counters", reachesIntoEngine, 'runtime/index.ts', 'engine.counters.broadcastsSent--;'],
