@@ -85,6 +85,7 @@ const RUNTIME_LAYERS = [
   'messaging',
   'routing/directory',
   'routing/load-balancing',
+  'routing',
   'handlers/backlog',
   'delivery/log',
   'delivery/pacing',

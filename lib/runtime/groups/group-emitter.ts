@@ -14,7 +14,7 @@ import type { GroupSender } from './owner/group-sender.js';
 import { FORGET_MS, type Arrears, groupsOf, type KnownGroups, type Subscription } from './base/known-groups.js';
 import type { LostEvents } from './base/lost-events.js';
 import { RestartWarning } from './restart-warning.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 import type { DirectSender } from '../delivery/direct/direct-sender.js';
 
 /** A member that does not tell its age is assumed to have joined its groups this long before it was seen, ms. */

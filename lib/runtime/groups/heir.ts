@@ -1,4 +1,4 @@
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import { DEAD_LETTER_LANE, decodeDeadLetter } from './base/dead-letter-messages.js';
 import type { LossListener } from './base/lost-events.js';

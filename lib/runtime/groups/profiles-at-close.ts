@@ -1,5 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 
 /**
  * The announced profiles that a closing emitter waits for, because one may name a new group for its last events. Their

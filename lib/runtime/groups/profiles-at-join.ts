@@ -1,7 +1,7 @@
 import { Timer } from '../../engine/index.js';
 import { Supports } from '../routing/directory/features.js';
 import { JOIN_MS } from '../routing/directory/join-progress.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 
 /** Interval at which a joining node checks whether it knows the members, ms. */
 export const JOIN_POLL_MS = 25;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 import type { Destination } from './base/known-groups.js';
 
 /** A group that starts within this time of the cluster's oldest instance is taken for part of the same start, ms. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 import { type AdoptionRecord, decodeAdoptionRecord } from '../messaging/group-messages.js';
 import { Kind } from '../messaging/messages.js';
 import type { LostEvents } from './base/lost-events.js';

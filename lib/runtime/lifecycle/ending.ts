@@ -1,5 +1,5 @@
 import { Timer } from '../../engine/index.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 import type { Delivery } from './delivery.js';
 
 /** Also the time that an event gets for its hand-over before a warning counts it, ms. */

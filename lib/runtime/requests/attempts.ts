@@ -1,6 +1,6 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
 import type { Attempt, Call } from './call.js';
-import { Attempts } from '../routing/load-balancing/attempts.js';
+import { Attempts } from '../routing/attempts.js';
 import type { AttemptOutcome } from '../routing/load-balancing/candidate.js';
 import { Kind } from '../messaging/messages.js';
 import type { Target } from '../routing/load-balancing/router.js';

@@ -1,12 +1,12 @@
 import { type NodeId, Timer } from '../../engine/index.js';
 import type { Meter } from '../monitoring/statistics/meter.js';
-import type { Attempt as AttemptOf } from '../routing/load-balancing/attempts.js';
+import type { Attempt as AttemptOf } from '../routing/attempts.js';
 import { noHandlerError } from './no-handler.js';
 import type { Query } from './query.js';
 import { GwyhBusyError, GwyhMemberLostError, GwyhTimeoutError, GwyhUnsupportedError } from './request-errors.js';
 import type { ReplyObserver } from '../messaging/request-types.js';
 import type { Waiter } from './wait-list.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
 import type { Preambles } from '../preambles/preambles.js';

@@ -2,7 +2,7 @@ import type { NodeId } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { Catalog } from '../routing/directory/profile.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 import type { Query } from './query.js';
 import { GwyhNoHandlerError } from './request-errors.js';
 

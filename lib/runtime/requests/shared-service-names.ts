@@ -3,7 +3,7 @@ import { describeValue } from '../base/errors.js';
 import { GROUP_NAMESPACE, NEST_NAMESPACE, UNKNOWN_SERVICE } from '../base/reserved-names.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { Catalog } from '../routing/directory/profile.js';
-import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../routing/messaging-parts.js';
 
 const MAX_WARNINGS = 32;
 

@@ -8,7 +8,7 @@ import type { BackpressureWarnings } from '../../monitoring/warnings/backpressur
 import type { UnhandledEvents } from '../../monitoring/warnings/unhandled-events.js';
 import type { LeftBehindWarnings } from '../../monitoring/warnings/left-behind-warnings.js';
 import type { UndeliveredWarnings } from '../../monitoring/warnings/undelivered-warnings.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 
 /** What a node offers to delivery. Only the wiring takes all of it: each class picks what it uses. */
 export interface DeliveryParts extends MessagingParts {

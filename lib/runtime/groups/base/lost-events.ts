@@ -3,7 +3,7 @@ import { Coalescer, mergeCounts } from '../../base/coalescer.js';
 import { describeValue } from '../../base/errors.js';
 import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
 import { describeError, groupEventId, type HandlerError } from '../../messaging/group-messages.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 
 const LOG_INTERVAL_MS = 10_000;
 

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import { Consumer, MEMORY_SHARE, NO_PROGRESS_MS } from '../../delivery/pacing/consumer.js';
 

@@ -1,7 +1,7 @@
 import { type NodeId, put, type UnicastEvent } from '../../../engine/index.js';
 import { runInCleanContext } from '../../base/async-context.js';
 import { Supports } from '../../routing/directory/features.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { readOrderingKey } from '../../messaging/ordering-key.js';
 import {
   ANSWER_LANE,

@@ -1,5 +1,5 @@
 import { Timer } from '../../../engine/index.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { HeldEvent } from './held-event.js';
 
 /** The adopted events of one emitter and key: the functions that are called when the last of them has ended. */

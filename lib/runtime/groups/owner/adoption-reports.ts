@@ -1,6 +1,6 @@
 import { isObserverId, type NodeId, put, Timer } from '../../../engine/index.js';
 import { Supports } from '../../routing/directory/features.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { isVisitor } from '../../members/visitor.js';
 import { type AdoptedCount, ANSWER_LANE } from '../../messaging/group-messages.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';

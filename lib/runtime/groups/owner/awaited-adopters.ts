@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { AdoptionRecord } from '../../messaging/group-messages.js';
 import type { DeadLetterHold } from './dead-letter-hold.js';
 import type { HandOver } from './hand-over.js';

@@ -1,4 +1,4 @@
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { WindowedConsumer } from '../base/windowed-consumer.js';
 

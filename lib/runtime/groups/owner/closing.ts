@@ -1,7 +1,7 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
-import { type Attempt, isWritten } from '../../routing/load-balancing/attempts.js';
+import { type Attempt, isWritten } from '../../routing/attempts.js';
 import type { AttemptOutcome } from '../../routing/load-balancing/candidate.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { Target } from '../../routing/load-balancing/router.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import { AwaitedAdopters } from './awaited-adopters.js';

@@ -1,6 +1,6 @@
 import { Fifo, type NodeId, put, Timer, type UnicastEvent } from '../../../engine/index.js';
 import { Supports } from '../../routing/directory/features.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { groupEventId } from '../../messaging/group-messages.js';
 import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import { Kind } from '../../messaging/messages.js';

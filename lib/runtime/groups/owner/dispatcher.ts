@@ -1,5 +1,5 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { Target } from '../../routing/load-balancing/router.js';
 import { chooseForKey } from './key-member.js';
 import type { OutgoingEvent, OutgoingRoute } from './outgoing-event.js';

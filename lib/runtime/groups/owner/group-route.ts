@@ -4,7 +4,7 @@ import type { RouteQuery } from '../../routing/load-balancing/router.js';
 import { groupHandlerName } from '../../messaging/group-messages.js';
 import { describeValue } from '../../base/errors.js';
 import type { Destination } from '../base/known-groups.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { BlockedEvents } from './blocked-events.js';
 import { SequenceHeap } from './sequence-heap.js';
 import { WindowedConsumer } from '../base/windowed-consumer.js';

@@ -1,9 +1,9 @@
 import type { NodeId, QueuedMessage, UnicastEvent } from '../../../engine/index.js';
 import { Supports } from '../../routing/directory/features.js';
 import { type Backoff, backoffOf, countAttempts, type Handling } from '../../routing/directory/handling.js';
-import { type Attempt, Attempts, isWritten } from '../../routing/load-balancing/attempts.js';
+import { type Attempt, Attempts, isWritten } from '../../routing/attempts.js';
 import type { AttemptOutcome } from '../../routing/load-balancing/candidate.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { Target } from '../../routing/load-balancing/router.js';
 import {
   decodeFailure,

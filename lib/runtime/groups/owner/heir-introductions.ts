@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
 import { Supports } from '../../routing/directory/features.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeadLetterHold } from './dead-letter-hold.js';

@@ -1,6 +1,6 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
-import type { Attempt } from '../../routing/load-balancing/attempts.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { Attempt } from '../../routing/attempts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 
 interface Sender {

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
-import type { Attempt } from '../../routing/load-balancing/attempts.js';
+import type { Attempt } from '../../routing/attempts.js';
 import { readOrderingKey } from '../../messaging/ordering-key.js';
 import {
   decodeGroupMessage,

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { maskKey } from '../../base/mask-key.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { encodeGroupMessage, type GroupMessage } from '../../messaging/group-messages.js';
 import { MemoryBudget } from '../../messaging/memory-budget.js';
 import type { GwyhUndeliveredReason } from '../base/delivery-error.js';

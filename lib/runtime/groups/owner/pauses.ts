@@ -1,6 +1,6 @@
 import { randomUnit, Timer } from '../../../engine/index.js';
 import type { Backoff } from '../../routing/directory/handling.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 
 /** Holds the events that are `paused`. Times are monotonic ms. */

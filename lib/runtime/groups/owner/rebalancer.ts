@@ -1,7 +1,7 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { Supports } from '../../routing/directory/features.js';
 import { AVOIDED_FAILURES } from '../../routing/load-balancing/load-balancer.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { chooseForKey } from './key-member.js';

@@ -2,7 +2,7 @@ import { type NodeId, Timer } from '../../../engine/index.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import type { Target } from '../../routing/load-balancing/router.js';
 import { EVENT_LANE, HANDS_OVER } from '../../messaging/group-messages.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 
 /** Events wait this long for the chosen member's answer, ms. Then they go to the others until it comes. */
 const ANSWER_MS = 100;

@@ -1,7 +1,7 @@
 import { put } from '../../../engine/index.js';
 import { Supports } from '../../routing/directory/features.js';
 import { countAttempts } from '../../routing/directory/handling.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { GroupMessage } from '../../messaging/group-messages.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { GroupRoute } from './group-route.js';

@@ -4,7 +4,7 @@ import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import type { ServiceEntry } from '../../delivery/log/service-entry.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import {
   decodeOutcome,
   decodeStatus,

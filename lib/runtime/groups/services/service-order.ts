@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
-import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { ServiceEntry } from '../../delivery/log/service-entry.js';
 import type { Dispatcher, EventOrder } from '../owner/dispatcher.js';
 import type { OutgoingEvent } from '../owner/outgoing-event.js';

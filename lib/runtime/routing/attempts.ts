@@ -1,8 +1,8 @@
-import { type NodeId, type QueuedMessage, Timer } from '../../../engine/index.js';
-import { KEEP_ALIVE_MS } from '../../messaging/messages.js';
-import type { MemberIdentity } from '../../messaging/request-types.js';
-import type { AttemptOutcome } from './candidate.js';
-import type { Target } from './router.js';
+import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
+import { KEEP_ALIVE_MS } from '../messaging/messages.js';
+import type { MemberIdentity } from '../messaging/request-types.js';
+import type { AttemptOutcome } from './load-balancing/candidate.js';
+import type { Target } from './load-balancing/router.js';
 import type { MessagingParts } from './messaging-parts.js';
 
 /** A call, which is a request or an event of a queue group, that was handed to one member's stream. */
