@@ -25,13 +25,13 @@ type Zones = readonly string[] | undefined;
 
 type EmitterParts = Pick<
   DeliveryParts,
-  | 'deliver'
   | 'directory'
   | 'engine'
   | 'handlerScheduler'
   | 'interest'
   | 'join'
   | 'joinState'
+  | 'listenerBacklogs'
   | 'messenger'
   | 'meters'
   | 'pump'
@@ -208,6 +208,6 @@ export class Emitter {
     this.ownSequence = Math.max(this.ownSequence + 1, sequence);
     // `Buffer.slice()` would share memory, which the caller may change.
     const event = new BroadcastEvent(self, this.ownSequence, 0, self.id, new Uint8Array(payload), 0, payload.length);
-    this.replicas.afterOwnEvents(() => this.parts.deliver(APPLICATION_LANE, event));
+    this.replicas.afterOwnEvents(() => this.parts.listenerBacklogs.deliver(APPLICATION_LANE, event));
   }
 }

@@ -1,12 +1,12 @@
 import {
   type Endpoint,
-  type EngineEvent,
   formatEndpoint,
   type GwyhEngine,
   type Keyring,
   type Member,
   type MemberEvent,
 } from '../../engine/index.js';
+import { type EngineReport, routeEngineEvents } from '../events/engine-events.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import { PortChecker } from '../routing/load-balancing/port-checker.js';
 import { EnginePump } from '../messaging/pump/engine-pump.js';
@@ -29,7 +29,7 @@ import { holdsUnsentAtExit } from './unsent-events.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { warnAtExit } from '../monitoring/warnings/exit-warning.js';
 
-/** Runs an engine on a bound socket, and passes its events to the node's other parts. Holds derived keys. */
+/** Runs an engine on a bound socket, and passes its reports to the node's other parts. Holds derived keys. */
 export class RunningNode {
   readonly engine: GwyhEngine;
   readonly pump: EnginePump;
@@ -58,7 +58,8 @@ export class RunningNode {
       engine,
       network,
       socket,
-      event => this.dispatch(event),
+      // Replaced below, once the receivers exist.
+      () => undefined,
       () => {
         parts.queue.retry();
         this.messaging.resumeWriters();
@@ -83,7 +84,6 @@ export class RunningNode {
       leftBehind: this.leftBehind,
       handlerLoad: (origin, lane) => parts.handlerLoad(origin, lane),
       isOrdered: lane => (lane === APPLICATION_LANE ? settings.ordered : parts.channels.isOrdered(lane)),
-      deliver: (lane, event) => parts.listenerBacklogs.deliver(lane, event),
     });
     this.messaging.events.groups.expect(parts.expectations);
     this.portChecker = new PortChecker(engine, network, socket, this.messaging.reachability);
@@ -109,6 +109,13 @@ export class RunningNode {
       (seed, endpoints) => this.connectivity.seedListed(seed, endpoints),
     );
     this.connectivity = new Connectivity(parts, engine, this.messaging.directory, this.seeds, socket);
+    this.pump.onEvent = routeEngineEvents({
+      messenger: this.messaging.messenger,
+      incoming: this.messaging.events.incoming,
+      preambles: parts.preambles,
+      members: this.connectivity,
+      onReport: report => this.handleReport(report),
+    });
   }
 
   get isReady(): boolean {
@@ -238,14 +245,9 @@ export class RunningNode {
     return this.connectivity.mayHaveInstances() && holdsUnsentAtExit(parts.queue, messaging.events, engine, socket);
   }
 
-  private dispatch(event: EngineEvent): void {
+  private handleReport(event: EngineReport): void {
     const { parts } = this;
     switch (event.type) {
-      case 'broadcast':
-        parts.preambles.beforeGossipedEvent(event.origin, this.connectivity);
-        return this.messaging.events.incoming.receiveGossiped(APPLICATION_LANE, event);
-      case 'unicast':
-        return this.messaging.messenger.receive(event);
       case 'heartbeat_overdue':
         return this.portChecker.unanswered(event.id);
       case 'unicast_path':
@@ -255,8 +257,6 @@ export class RunningNode {
         return this.messaging.reachability.logCut(event.id, event.isCut, true);
       case 'unicast_failed':
         return this.messaging.abandon(event.id, event.reason === 'unsupported');
-      case 'channel':
-        return this.messaging.events.incoming.receiveGossiped(event.zone, event.broadcast);
       case 'message_lost':
         return parts.listeners.messageLost.emit(event.message);
       case 'missed':

@@ -1,4 +1,5 @@
-import type { BroadcastEvent, HandlerLoad, LostMessage, NodeId } from '../../../engine/index.js';
+import type { HandlerLoad, LostMessage, NodeId } from '../../../engine/index.js';
+import type { ListenerBacklogs } from '../../handlers/backlog/listener-backlogs.js';
 import type { OwnInterest } from '../../routing/directory/interest.js';
 import type { Preambles } from '../../preambles/preambles.js';
 import type { MissedNotifier } from '../../listeners/missed-notifier.js';
@@ -16,6 +17,7 @@ export interface DeliveryParts extends MessagingParts {
   readonly interest: OwnInterest;
   readonly queue: BroadcastQueue;
   readonly preambles: Preambles;
+  readonly listenerBacklogs: Pick<ListenerBacklogs, 'deliver'>;
   readonly missed: MissedNotifier;
   readonly leftBehind: LeftBehindWarnings;
   readonly undelivered: UndeliveredWarnings;
@@ -25,5 +27,4 @@ export interface DeliveryParts extends MessagingParts {
   handlerLoad(origin: NodeId, lane?: string): HandlerLoad | undefined;
   messageLost(message: LostMessage): void;
   isOrdered(lane: string): boolean;
-  deliver(lane: string, event: BroadcastEvent): void;
 }

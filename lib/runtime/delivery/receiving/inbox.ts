@@ -46,7 +46,7 @@ interface FencedEvent {
   readonly offset: number;
 }
 
-export type InboxParts = Pick<DeliveryParts, 'deliver' | 'engine' | 'isOrdered' | 'missed' | 'settings'>;
+export type InboxParts = Pick<DeliveryParts, 'engine' | 'isOrdered' | 'listenerBacklogs' | 'missed' | 'settings'>;
 
 /**
  * Merges what one emitter sends in one lane, directly and by gossip, into the order of emission. A direct message names the
@@ -286,7 +286,10 @@ export class Inbox {
     for (let sequence = last - count + 1; sequence <= last; sequence++) {
       const start = end + LENGTH_BYTES;
       end = start + readUint(payloads, end, LENGTH_BYTES);
-      parts.deliver(lane, new BroadcastEvent(origin, sequence, hops, receivedFrom, payloads, start, end));
+      parts.listenerBacklogs.deliver(
+        lane,
+        new BroadcastEvent(origin, sequence, hops, receivedFrom, payloads, start, end),
+      );
     }
   }
 
@@ -313,8 +316,8 @@ export class Inbox {
     const isLow = event.sequence + offset <= this.lastSequence && parts.isOrdered(lane) && !this.hasPassedQueued;
     const sequence = isLow ? this.lastSequence + 1 : event.sequence + offset;
     this.lastSequence = sequence;
-    if (sequence === event.sequence) return parts.deliver(lane, event);
+    if (sequence === event.sequence) return parts.listenerBacklogs.deliver(lane, event);
     const { origin, hops, receivedFrom, bytes, start, end } = event;
-    parts.deliver(lane, new BroadcastEvent(origin, sequence, hops, receivedFrom, bytes, start, end));
+    parts.listenerBacklogs.deliver(lane, new BroadcastEvent(origin, sequence, hops, receivedFrom, bytes, start, end));
   }
 }

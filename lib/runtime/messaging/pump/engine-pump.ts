@@ -112,6 +112,7 @@ export class EnginePump {
   private backlogDropped = 0;
 
   /**
+   * @param onEvent called with each event of the engine. It can be replaced, since its receivers may need this pump.
    * @param onTurn called at the end of each turn: what was sent may have made room.
    * @param beforeSend called before datagrams are packed, to pass the engine what was gathered.
    */
@@ -122,7 +123,7 @@ export class EnginePump {
       'now' | 'cpuTime' | 'idleTime' | 'schedule' | 'endOfTurn' | 'afterReactions'
     >,
     private readonly socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload' | 'input'>,
-    private readonly onEvent: (event: EngineEvent) => void,
+    public onEvent: (event: EngineEvent) => void,
     private readonly onTurn: () => void = () => undefined,
     private readonly beforeSend: () => void = () => undefined,
     readonly handlers = new HandlerScheduler(network),

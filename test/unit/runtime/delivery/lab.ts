@@ -322,9 +322,11 @@ export class Lab extends Clock {
       messageLost: loss => this.losses.push(loss),
       onLoss: loss => this.losses.push(loss),
       isOrdered: () => this.isOrdered,
-      deliver: (_, { payload, sequence }) => {
-        this.delivered.push(Buffer.from(payload).toString().trim());
-        this.sequences.push(sequence);
+      listenerBacklogs: {
+        deliver: (_, { payload, sequence }) => {
+          this.delivered.push(Buffer.from(payload).toString().trim());
+          this.sequences.push(sequence);
+        },
       },
     };
     this.router = parts.router;
