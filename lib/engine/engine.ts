@@ -6,7 +6,7 @@ import { EngineContext } from './context/engine-context.js';
 import type { EngineEvent } from './context/engine-event.js';
 import type { EngineOptions } from './context/engine-options.js';
 import { OverdueInput } from './context/overdue-input.js';
-import type { HostPressure } from './context/pressure.js';
+import { type HostPressure, PRESSURE_NAMES, PressureLevel } from './context/pressure.js';
 import { Coordinator } from './coordinator.js';
 import type { Keyring } from './crypto/keyring.js';
 import type { HostPoller } from './flow/poller.js';
@@ -37,6 +37,7 @@ export class GwyhEngine {
   needsNoAnswer = false;
   private setupDeadline = Infinity;
   private hasLeft = false;
+  private reportedLevel: PressureLevel = PressureLevel.none;
 
   constructor(options: EngineOptions, now: number) {
     this.inputAt = now;
@@ -101,11 +102,23 @@ export class GwyhEngine {
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
     this.context.overload.woke(lateMs, now);
     this.context.ownDelay.woke(lateMs, unreadMs, now);
+    this.reportPressure(lateMs, now);
     this.inputAt = now;
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);
     this.coordinator.heartbeats.announceDelay(now);
     this.overdueInput.review(this.isReady, now);
+  }
+
+  private reportPressure(lateMs: number, now: number): void {
+    const level = this.pressure.level(now);
+    if (level === this.reportedLevel) return;
+    this.reportedLevel = level;
+    this.context.options.onTransition?.({
+      subject: 'pressure',
+      level: PRESSURE_NAMES[level]!,
+      lagMs: Math.max(0, lateMs),
+    });
   }
 
   /** Reports how long the host worked while input or events waited. Long delays shrink the receive window. */

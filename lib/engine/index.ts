@@ -44,6 +44,7 @@ export {
   usesBridges,
 } from './context/engine-options.js';
 export { PressureLevel } from './context/pressure.js';
+export type { EngineTransition, GapTransition } from './context/transition.js';
 export { passphraseSalt } from './crypto/key-schedule.js';
 export { Keyring, MAX_KEYS } from './crypto/keyring.js';
 export { GwyhEngine } from './engine.js';

@@ -56,6 +56,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     kind: 'stand-in',
     logger,
     meters: new Meters(performance),
+    diagnostics: { publish: doNothing },
     // On a clock that stands still, no handler ever waits.
     handlerScheduler: new HandlerScheduler({ now: () => 0, endOfTurn: doNothing }),
     labels: { labelOf: id => id },

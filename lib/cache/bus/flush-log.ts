@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { type Log, LogThrottle } from '../../runtime/internal.js';
+import { cacheInternalsOf, type Log, LogThrottle } from '../../runtime/internal.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 const CAUSES = {
@@ -46,6 +46,12 @@ export class FlushLog {
     // The cache of a closed node serves nothing, so it loses nothing.
     if (entries === 0 || this.node.isClosed) return;
     this.count(reason, entries, settings);
+    cacheInternalsOf(this.node).diagnostics.publish({
+      subject: 'flush',
+      cache: CACHE_TYPES[this.topic],
+      reason,
+      entries,
+    });
     const throttle = this.throttles.get(settings) ?? new LogThrottle(this.node.clock, LOG_INTERVAL_MS);
     this.throttles.set(settings, throttle);
     if (!throttle.admit(reason)) return;

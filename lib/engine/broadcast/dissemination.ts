@@ -454,7 +454,7 @@ export class Dissemination {
 
   private forget(stream: OriginStream): void {
     this.receiver.ordering.forget(stream);
-    this.retransmission.forget(stream);
+    this.retransmission.abandon(stream);
     this.backfill.forget(stream);
     this.ihaves.forget(stream);
     this.large.forget(stream);

@@ -3,6 +3,7 @@ import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import type { RandomFill } from '../base/random.js';
 import type { Keyring } from '../crypto/keyring.js';
+import type { EngineTransition } from './transition.js';
 
 /**
  * Default limits of the repair cache. `cacheBytes` raises the size to suit `maxMessageBytes`, because links pull large
@@ -80,6 +81,8 @@ export interface EngineOptions {
   readonly isChannelOrdered?: (zone: string) => boolean;
   /** Sampled while an origin sends heavily, or its events wait for handlers. Default: the host keeps no backlog. */
   readonly handlerLoad?: (origin: NodeId) => HandlerLoad | undefined;
+  /** Called in the middle of an input, so it must neither throw nor change the engine. */
+  readonly onTransition?: (transition: EngineTransition) => void;
   readonly random: RandomFill;
   /** Unix time, ms. Used for the clock skew limit and the initial incarnation. */
   readonly wallClock: () => number;

@@ -137,7 +137,7 @@ export class PathSelector {
     if (state.name === 'direct') return;
     if (state.name === 'relayed' && state.probes > 0) {
       this.probation.recordLostProbe();
-      this.state = { ...state, name: 'bypassed', since: now, probes: 1, probedAt: now };
+      this.setState({ ...state, name: 'bypassed', since: now, probes: 1, probedAt: now });
       return;
     }
     state.probes++;
@@ -162,7 +162,7 @@ export class PathSelector {
       const hasLost = number < this.ackedNumber || (number === this.ackedNumber && isLate);
       if (state.probes > 0) this.probation.recordAnsweredProbe();
       const isWorse = hasLost || this.isOnProbation;
-      this.state = isWorse ? { ...state, name: 'relayed', since: now, probes: 0 } : DIRECT;
+      this.setState(isWorse ? { ...state, name: 'relayed', since: now, probes: 0 } : DIRECT);
     }
     this.recordAck(number, now);
   }
@@ -176,7 +176,7 @@ export class PathSelector {
       if (number <= this.relayedNumber) return;
       this.depart(relay, number, now);
     } else if (state.relay !== relay) {
-      this.state = { ...state, relay, delay: new PathDelay() };
+      this.setState({ ...state, relay, delay: new PathDelay() });
     }
     if (this.state.name === 'bypassed') this.reviewSilence(this.state, now);
   }
@@ -185,12 +185,12 @@ export class PathSelector {
   connected(peer: Peer): void {
     const { state } = this;
     this.confirmDirect();
-    if (state.name === 'bypassed' && peer.connectedAt >= state.since && !this.isOnProbation) this.state = DIRECT;
+    if (state.name === 'bypassed' && peer.connectedAt >= state.since && !this.isOnProbation) this.setState(DIRECT);
   }
 
   /** The stream was abandoned, and the next one numbers its frames anew. */
   reset(): void {
-    this.state = DIRECT;
+    this.setState(DIRECT);
     this.ackedNumber = 0;
     this.relayedNumber = 0;
     this.probation.reset();
@@ -209,8 +209,17 @@ export class PathSelector {
     const isForbidden = this.isConfined && !this.host.relays.isWithinZones(state.relay, this.id);
     // Without a session, no probe could ever show that the direct path has become the quicker one.
     const isOutdated = state.name === 'relayed' && this.peers.get(this.id) === undefined;
-    if (isGone || isForbidden || isOutdated) this.state = DIRECT;
+    if (isGone || isForbidden || isOutdated) this.setState(DIRECT);
     return this.state;
+  }
+
+  private setState(state: State): void {
+    const via = relayOf(state);
+    const hasMoved = via !== relayOf(this.state);
+    this.state = state;
+    if (!hasMoved) return;
+    const way = via === undefined ? 'direct' : 'relay';
+    this.context.options.onTransition?.({ subject: 'route', member: this.id, state: way, via });
   }
 
   /** Moves the stream off the direct path, because the relay's ack of that frame was first. */
@@ -218,7 +227,7 @@ export class PathSelector {
     // On a near path, a retransmission is as quick as a relay.
     const isStrikePossible = this.relayedNumber > 0 && this.directRoundTripMs > NEAR_MS;
     this.probation.recordFailover(isStrikePossible ? number - this.relayedNumber : Infinity);
-    this.state = { name: 'bypassed', relay, delay: new PathDelay(), since: now, probes: 0, probedAt: -Infinity };
+    this.setState({ name: 'bypassed', relay, delay: new PathDelay(), since: now, probes: 0, probedAt: -Infinity });
   }
 
   private probeIntervalMs({ name, since }: RelayState, now: number): number {
@@ -261,4 +270,8 @@ export class PathSelector {
     this.isCutReported = isCut;
     if (this.reportsCut) this.context.events.push({ type: 'unicast_relayed', id: this.id, isCut });
   }
+}
+
+function relayOf(state: State): NodeId | undefined {
+  return state.name === 'direct' ? undefined : state.relay.id;
 }

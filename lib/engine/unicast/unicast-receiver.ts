@@ -5,7 +5,7 @@ import type { Peer } from '../peers/peer.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Transmits } from '../peers/transmits.js';
 import type { MessagePackWriter } from '../wire/message-pack-writer.js';
-import { type UnicastData, writeUnicastAck } from '../wire/unicast-frames.js';
+import { type UnicastAck, type UnicastData, writeUnicastAck } from '../wire/unicast-frames.js';
 import { CONFINE_KIND, MessageParser } from './message-framing.js';
 import type { PathSelector } from './path-selector.js';
 import { ReceiveStream } from './receive-stream.js';
@@ -29,6 +29,8 @@ export class UnicastReceiver {
   private via: NodeId | undefined;
   /** The relays that have brought data since the last ack. */
   private readonly ackVia = new Set<NodeId>();
+  /** Whether a relay has brought data since the direct path was last up to date. Its frames may have skipped that path. */
+  private wasRelayed = false;
 
   constructor(
     private readonly id: NodeId,
@@ -62,6 +64,7 @@ export class UnicastReceiver {
     this.receivedAt = now;
     if (this.via !== undefined) {
       this.ackVia.add(peer.id);
+      this.wasRelayed = true;
       // If only the relay's ack were prompt, a good direct path would look silent.
       stream.expediteAck(now);
       return 'ack_now';
@@ -93,7 +96,7 @@ export class UnicastReceiver {
   piggybackAck(writer: MessagePackWriter): void {
     const { stream } = this;
     if (stream.ackAt < Infinity && !stream.hasGap)
-      writeUnicastAck(writer, stream.takeAck(true), this.context.ownDelay.seconds);
+      writeUnicastAck(writer, this.takeDirectAck(), this.context.ownDelay.seconds);
   }
 
   /** Frees the buffers when the member has departed. */
@@ -119,7 +122,15 @@ export class UnicastReceiver {
   private takeAck(isDirect: boolean): Uint8Array {
     const { writer } = this.context;
     writer.reset();
-    writeUnicastAck(writer, this.stream.takeAck(isDirect), this.context.ownDelay.seconds);
+    writeUnicastAck(writer, isDirect ? this.takeDirectAck() : this.stream.takeAck(), this.context.ownDelay.seconds);
     return writer.take();
+  }
+
+  private takeDirectAck(): UnicastAck {
+    const ack = this.stream.takeAck(true);
+    if (ack.hasLost && !this.wasRelayed)
+      this.context.options.onTransition?.({ subject: 'loss', member: this.id, direction: 'inbound' });
+    if (ack.lag === 0 && !this.stream.hasGap) this.wasRelayed = false;
+    return ack;
   }
 }

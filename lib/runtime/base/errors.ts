@@ -132,7 +132,10 @@ export function describeValue(value: unknown): string {
   if (typeof value === 'string') {
     if (value.length > MAX_PARSED_LENGTH) return `a string of ${value.length} characters`;
     const quoted = JSON.stringify(shorten(hideSecrets(value)));
-    return quoted.replace(/[\p{Cc}\p{Cf}]/gu, character => `\\u{${character.codePointAt(0)!.toString(16)}}`);
+    return quoted.replace(
+      /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
+      character => `\\u{${character.codePointAt(0)!.toString(16)}}`,
+    );
   }
   if (typeof value === 'number' || value === null) return String(value);
   if (typeof value === 'bigint' && fitsDigits(value, MAX_SHOWN_LENGTH)) return String(value);

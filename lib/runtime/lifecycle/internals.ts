@@ -16,6 +16,7 @@ import type { CacheStatus } from '../requests/status/cache-status.js';
 import type { MemberLabels } from '../monitoring/warnings/member-labels.js';
 import type { Connectivity } from './connectivity.js';
 import type { BeginEnclosure } from '../base/handler-enclosure.js';
+import type { Diagnostics } from '../base/diagnostics.js';
 import type { Log } from '../base/log.js';
 
 /** The node's property. A subclass cannot have taken a symbol, and the ESM and CommonJS builds share a registered one. */
@@ -111,6 +112,7 @@ export interface TransportInternals extends SharedInternals, EmitterInternals, L
 /** What the cache uses of a node. Get it with `cacheInternalsOf()`. */
 export interface CacheInternals extends SharedInternals {
   readonly kind: 'node' | 'stand-in';
+  readonly diagnostics: Pick<Diagnostics, 'publish'>;
   readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
   /** Undefined until the node has started. */
   readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing'> | undefined;

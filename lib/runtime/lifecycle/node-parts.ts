@@ -8,6 +8,7 @@ import type { Loss } from '../groups/base/lost-events.js';
 import { Preambles } from '../preambles/preambles.js';
 import type { Repeat } from '../preambles/sent-messages.js';
 import { Channels } from '../messaging/channels/channel.js';
+import { Diagnostics } from '../base/diagnostics.js';
 import { GwyhClosedError } from '../base/errors.js';
 import type { Expectation } from '../config/expected-groups.js';
 import type { NodeSettings } from '../config/node-settings.js';
@@ -39,6 +40,7 @@ export class NodeParts {
   readonly id: NodeId;
   readonly instance: InstanceInfo;
   readonly meters: Meters;
+  readonly diagnostics: Diagnostics;
   readonly labels: MemberLabels;
   readonly listeners: NodeListeners;
   readonly joinState: JoinState;
@@ -71,6 +73,7 @@ export class NodeParts {
     this.id = markInterest(randomNodeId(network.random, settings.observer));
     this.instance = describeInstance(settings);
     this.meters = new Meters(network);
+    this.diagnostics = new Diagnostics(this.id, network, member => host.addressOf(member));
     this.labels = new MemberLabels(settings, host);
     this.listeners = new NodeListeners(logger);
     this.joinState = new JoinState(host, this.listeners.createList<JoinStage, JoinStage>());

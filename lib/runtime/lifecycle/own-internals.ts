@@ -52,6 +52,10 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.settings.logger;
   }
 
+  get diagnostics(): NodeInternals['diagnostics'] {
+    return this.#parts.diagnostics;
+  }
+
   get handlerScheduler(): NodeInternals['handlerScheduler'] {
     return this.#parts.handlerScheduler;
   }

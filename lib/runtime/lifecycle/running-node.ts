@@ -2,9 +2,12 @@ import {
   type Endpoint,
   formatEndpoint,
   type GwyhEngine,
+  isLive,
   type Keyring,
   type Member,
   type MemberEvent,
+  type NodeId,
+  type PathState,
 } from '../../engine/index.js';
 import { type EngineReport, routeEngineEvents } from '../events/engine-events.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
@@ -251,11 +254,14 @@ export class RunningNode {
       case 'heartbeat_overdue':
         return this.portChecker.unanswered(event.id);
       case 'unicast_path':
+        this.publishPath(event.id, event.state);
         if (event.state === 'silent') this.portChecker.unanswered(event.id);
         return this.messaging.pathChanged(event.id, event.state);
       case 'unicast_relayed':
+        this.publishPath(event.id, event.isCut ? 'cut' : 'responsive');
         return this.messaging.reachability.logCut(event.id, event.isCut, true);
       case 'unicast_failed':
+        if (event.reason === 'unreachable') this.publishPath(event.id, 'unreachable');
         return this.messaging.abandon(event.id, event.reason === 'unsupported');
       case 'message_lost':
         return parts.listeners.messageLost.emit(event.message);
@@ -309,6 +315,13 @@ export class RunningNode {
     }
   }
 
+  /** The path of a departed member is reset, which does not mean that it has answered. */
+  private publishPath(id: NodeId, state: PathState | 'unreachable'): void {
+    const member = this.engine.member(id);
+    if (member !== undefined && isLive(member.state))
+      this.parts.diagnostics.publish({ subject: 'path', member: id, state });
+  }
+
   /** A member that goes down after it has announced its end counts as having left. */
   private withExpectedLeave(event: MemberEvent): MemberEvent {
     if (event.type !== 'down' || !this.messaging.directory.isEnding(event.member.id)) return event;
@@ -317,6 +330,7 @@ export class RunningNode {
 
   private memberChanged(event: MemberEvent): void {
     const { parts } = this;
+    parts.diagnostics.publish({ subject: 'member', member: event.member.id, state: event.type });
     parts.joinState.noteMemberChange(event.type === 'down', this.engine.members.length);
     this.messaging.memberChanged(event);
     this.portChecker.memberChanged(event);

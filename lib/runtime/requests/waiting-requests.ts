@@ -32,7 +32,7 @@ export class WaitingRequests {
   private starting: RequestQueue | undefined;
 
   constructor(
-    private readonly parts: Pick<RequestParts, 'handlerScheduler' | 'scheduler' | 'settings'>,
+    private readonly parts: Pick<RequestParts, 'diagnostics' | 'handlerScheduler' | 'scheduler' | 'settings'>,
     private readonly start: (request: ServedRequest) => void,
   ) {}
 
@@ -75,7 +75,9 @@ export class WaitingRequests {
     const queue = this.queueOf(request.registration);
     const now = this.parts.scheduler.now();
     this.shed++;
-    queue.recordGivenUp(now - waiting.since, now);
+    const waitedMs = now - waiting.since;
+    this.parts.diagnostics.publish({ subject: 'shed', member: request.from.id, pattern: request.name, waitedMs });
+    queue.recordGivenUp(waitedMs, now);
     if (queue.shed < WARN_AFTER_SHED || this.warned.has(queue)) return;
     this.warned.add(queue);
     this.parts.settings.logger.warn(

@@ -1,4 +1,5 @@
 import type { GwyhEngine } from '../../engine/index.js';
+import type { Diagnostics } from '../base/diagnostics.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
 import type { Directory } from './directory/directory.js';
@@ -27,4 +28,5 @@ export interface MessagingParts {
   readonly router: Router;
   readonly labels: MemberLabels;
   readonly meters: Meters;
+  readonly diagnostics: Diagnostics;
 }

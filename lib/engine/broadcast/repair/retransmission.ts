@@ -9,6 +9,7 @@ import { Gap, Nack, REPAIR_HORIZON_MS } from '../stream/gap.js';
 import { FLOOD_SEGMENTS, type LargeMessage } from '../stream/large-message.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import { isQueuedForUs } from '../stream/queued-segments.js';
+import { GapReports } from './gap-reports.js';
 import { chooseHolder, mayHold, roundTripMs, UNKNOWN_ROUND_TRIP_MS, type Wanted } from './holder-selection.js';
 
 /**
@@ -53,11 +54,14 @@ const REPAIR_SEGMENT_MS = 0.3;
 export class Retransmission {
   /** The streams with a gap. */
   private readonly open = new Set<OriginStream>();
+  private readonly reports: GapReports;
 
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
-  ) {}
+  ) {
+    this.reports = new GapReports(context.options);
+  }
 
   /** How many streams have a gap. */
   get pending(): number {
@@ -128,10 +132,17 @@ export class Retransmission {
 
   /** Cancels the stream's NACKs. */
   forget(stream: OriginStream): void {
+    if (!stream.window.hasGap) this.reports.close(stream);
     if (stream.gap === undefined) return;
     this.context.timers.cancel(stream.gap.timer);
     stream.gap = undefined;
     this.open.delete(stream);
+  }
+
+  /** The stream ends, so what is missing will not come. */
+  abandon(stream: OriginStream): void {
+    this.reports.close(stream);
+    this.forget(stream);
   }
 
   /** Estimated delay of a lost segment, ms: the reordering window plus two round trips to the nearest link. */
@@ -206,6 +217,7 @@ export class Retransmission {
       request.retryAt = now + timeoutMs;
       return;
     }
+    this.reports.open(stream);
     // On a slow link a large message can keep arriving beyond the horizon.
     const { maxAgeMs } = this.context.options.repairCache;
     const horizonMs = Math.max(REPAIR_HORIZON_MS, 2 * maxAgeMs);

@@ -9,7 +9,6 @@ import {
   InFlight,
   isPromise,
   type Listing,
-  type Meter,
   ORDERING_KEY_HEADER,
   readOrderingKey,
   runInCleanContext,
@@ -34,9 +33,6 @@ import { GwyhContext } from '../../context/gwyh.context.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import type { GwyhServerMetricName } from '../../monitoring/gwyh.metrics.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
-import type { HandlerQueue } from '../../../runtime/handlers/backlog/handler-queue.js';
-import { InFlight } from '../../../runtime/handlers/backlog/in-flight.js';
-import type { TimeSlice } from '../../../runtime/handlers/scheduling/time-slice.js';
 import { backlogHostOf } from './backlog-host.js';
 import { GroupHandlers } from './group-handlers.js';
 import { KeyLocks } from './key-locks.js';

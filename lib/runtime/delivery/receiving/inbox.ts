@@ -3,10 +3,12 @@ import {
   type BroadcastMeta,
   type BroadcastOrigin,
   Fifo,
+  type GapTransition,
   type MissedReason,
   type NodeId,
   readUint,
 } from '../../../engine/index.js';
+import { channelNameOf } from '../../messaging/channels/channel.js';
 import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { isTooLong, LENGTH_BYTES } from '../log/batch.js';
 import type { Topic } from '../log/topic.js';
@@ -46,7 +48,10 @@ interface FencedEvent {
   readonly offset: number;
 }
 
-export type InboxParts = Pick<DeliveryParts, 'engine' | 'isOrdered' | 'listenerBacklogs' | 'missed' | 'settings'>;
+export type InboxParts = Pick<
+  DeliveryParts,
+  'diagnostics' | 'engine' | 'isOrdered' | 'listenerBacklogs' | 'missed' | 'settings'
+>;
 
 /**
  * Merges what one emitter sends in one lane, directly and by gossip, into the order of emission. A direct message names the
@@ -70,6 +75,7 @@ export class Inbox {
   delivered = 0;
   /** The highest that is known to be meant for this node. */
   expected = 0;
+  private expectedAtTick = 0;
   /** The highest that was reported as missed. */
   private givenUp = 0;
   /** The emitter's last when its warning raised `missed`. These events are still awaited. */
@@ -95,6 +101,8 @@ export class Inbox {
   private lastSequence = 0;
   /** Whether a loss must be raised before the next event is delivered. */
   private isMissedDue = false;
+  /** Whether diagnostics were last told that a gap is open. */
+  private isGapPublished = false;
   private readonly heldBatches = new Fifo<HeldBatch>();
   private readonly heldEvents = new Fifo<FencedEvent>();
   private identity: BroadcastOrigin;
@@ -141,6 +149,13 @@ export class Inbox {
     this.expected = Math.max(this.expected, sequence);
   }
 
+  /** Publishes a gap once it has lasted from one tick to the next. It is normal for a fence to overtake its events briefly. */
+  tick(): void {
+    if (!this.isGapPublished && this.expectedAtTick > Math.max(this.received, this.givenUp)) this.publishGap('open');
+    this.expectedAtTick = this.expected;
+    this.release();
+  }
+
   /** Requires that the message continues what has arrived, or that the emitter has nothing earlier. */
   addBatch(message: EventsMessage, arrival: Arrival, now: number): void {
     const { payloads } = message;
@@ -155,6 +170,8 @@ export class Inbox {
     // If the emitter fails, the summary may be due while this batch is still held.
     if (message.count > 0) this.kept.recordArrival(message.topic, message.last, batch.emittedAt);
     this.received = Math.max(this.received, message.last);
+    if (lost > 0) this.publishGap('given_up', 'lost');
+    else if (this.isGapPublished && !this.lacksEvents) this.publishGap('closed');
     if (this.heldBytes === 0 && this.isDue(message)) return this.deliverBatch(batch);
     this.heldBatches.push({ ...batch, message: { ...message, payloads: new Uint8Array(payloads) } });
     this.heldBytes += payloads.length + HELD_BYTES;
@@ -215,6 +232,7 @@ export class Inbox {
 
   /** Reports what has not arrived, and stops waiting for it. */
   giveUp(reason: MissedReason): void {
+    if (this.lacksEvents || this.isOpen) this.publishGap('given_up', reason);
     const isReported =
       reason === 'delayed' && this.lacksEvents && !this.hasAnnouncedEvents && this.expected <= this.reportedLate;
     if (!isReported) this.reportMissed(reason, this.hasAnnouncedEvents ? undefined : this.expected - this.received);
@@ -235,6 +253,12 @@ export class Inbox {
   reportMissed(reason: MissedReason, count?: number): void {
     if (reason === 'lost') this.parts.engine.counters.drop('segment_lost', count ?? 1);
     this.parts.missed.add({ reason, origin: this.origin, count }, this.lane === APPLICATION_LANE ? null : this.lane);
+  }
+
+  private publishGap(state: GapTransition['state'], reason?: MissedReason): void {
+    this.isGapPublished = state === 'open';
+    const channel = channelNameOf(this.lane);
+    this.parts.diagnostics.publish({ subject: 'gap', member: this.id, state, delivery: 'direct', reason, channel });
   }
 
   private mustWaitFor(sequence: number): boolean {

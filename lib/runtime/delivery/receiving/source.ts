@@ -220,7 +220,7 @@ export class Source {
 
   tick(): void {
     const { inbox, reports, requests } = this;
-    inbox.release();
+    inbox.tick();
     if (inbox.hasAnnouncedEvents) requests.tick();
     else requests.resetWait();
     const isStalled = this.state !== 'complete' && inbox.deliveries === this.deliveriesAtTick;

@@ -54,6 +54,11 @@ export function channelIdOf(name: string): string {
   return PREFIX + name;
 }
 
+/** The reverse of `channelIdOf()`. Undefined for the application's lane. */
+export function channelNameOf(lane: string): string | undefined {
+  return lane.startsWith(PREFIX) ? lane.slice(PREFIX.length) : undefined;
+}
+
 /** The channel that a broadcast to these zones belongs to, if any. */
 export function channelOf(zones: readonly string[] | undefined): string | undefined {
   return zones?.length === 1 && zones[0]!.startsWith(PREFIX) ? zones[0] : undefined;

@@ -307,6 +307,7 @@ export class Lab extends Clock {
         add: (event, channel) => this.missed.push({ ...event, channel }),
         raise: () => this.delivered.push('!'),
       },
+      diagnostics: { publish: () => {} },
       labels: { nameOf: id => id, warn: (_code, line) => log(line) },
       leftBehind: {
         listenerLeftBehind: (_, reason) => this.leftBehind.push(reason),
