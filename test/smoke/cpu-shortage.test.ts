@@ -27,8 +27,7 @@ it.each([
     1,
     true,
   ]);
-  // A bystander without a session to a replica gets no announcement, and believes a suspicion.
-  expect(downs.length).toBeLessThanOrEqual(options.bystanders);
+  expect(downs).toEqual([]);
   expect(cluster.instances[0].warnings).toContainEqual(expect.stringContaining('short of CPU'));
 });
 
@@ -60,7 +59,7 @@ describe.each([
     cluster.cut(instances[emitter], instances[listener]);
     const event = emit(emitter);
     // Beside healthy senders, a listener falls half a minute behind with its input, and a repair waits there twice.
-    const withinS = short === 1 && listener === 0 ? 120 : 15;
+    const withinS = short === 1 && listener === 0 ? 60 : 15;
     const isAware = () =>
       event.delays.has(listener) ||
       missed[listener].some(({ origin, at }) => at > event.at && origin?.id === nodes[emitter].id);
