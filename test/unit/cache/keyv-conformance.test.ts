@@ -3,10 +3,18 @@ import { Keyv } from 'keyv';
 import * as vitest from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
 
-const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], logger: { log() {}, warn() {}, error() {} } });
+// The node's clock stands still, so a busy machine neither expires an entry nor looks like a freeze.
+const network = new VirtualNetwork();
+const node = new GwyhNode({
+  network,
+  bind: '127.0.0.1:0',
+  peers: [],
+  logger: { log() {}, warn() {}, error() {} },
+});
 
 vitest.beforeAll(() => node.start());
-vitest.afterAll(() => node.close());
+vitest.afterAll(() => Promise.all([node.close(), network.run(10_000)]));
 
 keyvTestSuite(vitest, Keyv, () => new GwyhKeyvStore(node));
