@@ -49,7 +49,7 @@ describe('a peer', () => {
     expect(lab.peers.knownAt(peer.endpoint)).toEqual([]);
   });
 
-  it('is heard on the session before the current one for a while', () => {
+  it('keeps its previous session for a while after it has got a new one', () => {
     const peer = lab.meet(1);
     const before = peer.current;
     lab.peers.attach(lab.session(idOf(1), 10_000), peer.endpoint, peer.zone, 10_000);
@@ -60,7 +60,7 @@ describe('a peer', () => {
     expect(before.isClosed).toBe(true);
   });
 
-  it('is heard on it for longer while it still uses it', () => {
+  it('keeps its previous session longer while datagrams still arrive on it', () => {
     const peer = lab.meet(1);
     const before = peer.current;
     lab.peers.attach(lab.session(idOf(1), 10_000), peer.endpoint, peer.zone, 10_000);
@@ -79,22 +79,25 @@ describe('a peer', () => {
   });
 });
 
-describe('two sessions opened from both sides at once', () => {
+describe('when both sides open a session', () => {
   it.each([
     ['we began', SMALLER, 'initiator', 'responder', 'responder'],
     ['we began', GREATER, 'initiator', 'responder', 'initiator'],
     ['it began', SMALLER, 'responder', 'initiator', 'responder'],
     ['it began', GREATER, 'responder', 'initiator', 'initiator'],
-  ] as const)('leave the one that the smaller id began (first %s, id %d)', (_, number, first, second, kept) => {
-    const id = idOf(number);
-    const peer = lab.peers.attach(lab.session(id, 0, first), endpointOf(1), 'here', 0);
-    lab.peers.attach(lab.session(id, 100, second), endpointOf(1), 'here', 100);
-    expect(peer.current.role).toBe(kept);
-    expect(peer.previous?.role).toBe(kept === 'initiator' ? 'responder' : 'initiator');
-    checkPeers(lab.peers);
-  });
+  ] as const)(
+    'at the same time, the one that the smaller id began is kept (first %s, id %d)',
+    (_, number, first, second, kept) => {
+      const id = idOf(number);
+      const peer = lab.peers.attach(lab.session(id, 0, first), endpointOf(1), 'here', 0);
+      lab.peers.attach(lab.session(id, 100, second), endpointOf(1), 'here', 100);
+      expect(peer.current.role).toBe(kept);
+      expect(peer.previous?.role).toBe(kept === 'initiator' ? 'responder' : 'initiator');
+      checkPeers(lab.peers);
+    },
+  );
 
-  it('are not at once when they are further apart: the newer is taken', () => {
+  it('further apart than a simultaneous open, the newer one is kept', () => {
     const id = idOf(GREATER);
     const peer = lab.peers.attach(lab.session(id, 0, 'initiator'), endpointOf(1), 'here', 0);
     const newer = lab.session(id, SIMULTANEOUS_OPEN_MS + 1, 'responder');
@@ -114,7 +117,7 @@ describe('a peer that is removed', () => {
     checkPeers(lab.peers);
   });
 
-  it('takes what waited for it along, which is counted', () => {
+  it('has its queued frames dropped and counted', () => {
     const peer = lab.meet(1);
     for (let i = 0; i < 3; i++) lab.peers.send(peer, Priority.event, new Uint8Array(10));
     lab.peers.remove(peer);
@@ -123,13 +126,13 @@ describe('a peer that is removed', () => {
 });
 
 describe('the send queue of peers', () => {
-  it('has each peer once, in the order in which they got something', () => {
+  it('lists each peer once, in the order in which their frames were queued', () => {
     const [a, b] = [lab.meet(1), lab.meet(2)];
     for (const peer of [b, a, b]) lab.peers.send(peer, Priority.event, new Uint8Array(1));
     expect([lab.peers.dequeue(), lab.peers.dequeue(), lab.peers.dequeue()]).toEqual([b, a, undefined]);
   });
 
-  it('takes a peer in again after it has been served', () => {
+  it('lists a peer again after it has been served', () => {
     const peer = lab.meet(1);
     lab.peers.send(peer, Priority.event, new Uint8Array(1));
     lab.peers.dequeue();
@@ -157,7 +160,7 @@ describe('a frame that is refused', () => {
 });
 
 describe('the list of links', () => {
-  it('has those that are our feed or our subscriber', () => {
+  it('has the peers that are a feed or a subscriber', () => {
     const [feed, subscriber, neither] = [lab.meet(1), lab.meet(2, { isSubscriber: true }), lab.meet(3)];
     feed.roles.isFeed = true;
     lab.peers.refreshLink(feed);
