@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { useVirtualTimers } from '../groups/backlog-suite.js';
+import { useVirtualTimers } from '../../support/nodes/virtual-timers.js';
 import { KEYS, startFleet } from '../../support/nodes/cache-fleet.js';
 
 const ZONES = ['a', 'b', 'c'].map(zone => ({ zone }));

@@ -1,6 +1,7 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { GwyhRecordBuilder } from '../../../lib/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { useVirtualTimers } from '../../support/nodes/virtual-timers.js';
 import { createAppCluster, on, separate, settle, startApp } from '../delivery/applications.js';
 
 /** The handlers of the group. Only the second is safe to repeat. */
@@ -9,16 +10,6 @@ const WORKER_OPTIONS = { queue: 'jobs', gracePeriodMs: 8_000 };
 const STEP_MS = 100;
 
 const isBusy = ({ isGone, node }) => !isGone && node.metrics().groupEventsPending > 0;
-
-/** Grace periods follow the global timers, so these run on the virtual clock. */
-export function useVirtualTimers(network) {
-  vi.stubGlobal('setTimeout', (run, ms = 0) => {
-    const timer = { cancel: network.schedule(network.now() + ms, () => run()), unref: () => timer };
-    return timer;
-  });
-  vi.stubGlobal('clearTimeout', timer => timer?.cancel?.());
-  onTestFinished(() => vi.unstubAllGlobals());
-}
 
 /** One queue group whose workers are far behind their emitters. */
 export class Backlog {

@@ -1,7 +1,7 @@
 // An emitter and the members of one queue group, as Nest applications.
 import { GwyhRecordBuilder } from '../../../lib/index.js';
 import { createAppCluster, on, settle, startApp } from '../delivery/applications.js';
-import { useVirtualTimers } from './backlog-suite.js';
+import { useVirtualTimers } from '../../support/nodes/virtual-timers.js';
 import { numbers } from './servers.js';
 
 export const keyed = (key, data) => (key === undefined ? data : new GwyhRecordBuilder(data).setKey(key).build());

@@ -9,8 +9,8 @@ import { concatWith, defer, ignoreElements, lastValueFrom } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import { GwyhCache, GwyhCacheModule, GwyhInvalidates } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
-import { useVirtualTimers } from '../../simulation/groups/backlog-suite.js';
-import { moduleOf } from '../../unit/nest/applications.js';
+import { useVirtualTimers } from '../nodes/virtual-timers.js';
+import { moduleOf } from '../module-of.js';
 import { NodeCluster } from '../nodes/node-cluster.js';
 import { Manager } from './database.js';
 

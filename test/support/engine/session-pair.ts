@@ -1,4 +1,4 @@
-import { keyringOf } from '../../unit/engine/crypto/handshake/handshake-lab.js';
+import { keyringOf } from './keyring.js';
 import { bytesOf, seededRandom } from './seeded-random.js';
 import { createSession } from '../../../lib/engine/crypto/handshake/session-keys.js';
 import { readMaskedHeader, unmasked } from '../../../lib/engine/crypto/data-header.js';

@@ -1,5 +1,5 @@
 import 'reflect-metadata';
-import { Controller, type ModuleMetadata } from '@nestjs/common';
+import { Controller } from '@nestjs/common';
 import { Ctx, Payload, Server } from '@nestjs/microservices';
 import { onTestFinished } from 'vitest';
 import { createTestCluster } from '../../../lib/testing/index.js';
@@ -7,7 +7,7 @@ import { createTestCluster } from '../../../lib/testing/index.js';
 /** Nest 11.1.2 has no processing hooks. */
 export const HAS_HOOKS = 'setOnProcessingStartHook' in Server.prototype;
 
-export const moduleOf = (metadata: ModuleMetadata) => ({ module: class AppModule {}, ...metadata });
+export { moduleOf } from '../../support/module-of.js';
 
 /** A controller with one handler, which receives the data and the context. */
 export function handler(decorator: MethodDecorator, run: (data, context) => unknown) {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { passphraseSalt } from '../../../../lib/engine/crypto/key-schedule.js';
 import { Keyring } from '../../../../lib/engine/crypto/keyring.js';
-import { keyringOf } from './handshake/handshake-lab.js';
+import { keyringOf } from '../../../support/engine/keyring.js';
 import { bytesOf, hexOf } from '../../../support/engine/seeded-random.js';
 
 describe('a keyring', () => {

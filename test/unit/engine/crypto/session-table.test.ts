@@ -3,7 +3,7 @@ import { writeMaskedHeader } from '../../../../lib/engine/crypto/data-header.js'
 import { createSession } from '../../../../lib/engine/crypto/handshake/session-keys.js';
 import type { Session } from '../../../../lib/engine/crypto/session.js';
 import { SessionTable, type SessionTableLimits } from '../../../../lib/engine/crypto/session-table.js';
-import { keyringOf } from './handshake/handshake-lab.js';
+import { keyringOf } from '../../../support/engine/keyring.js';
 import { bytesOf, fromHex, scriptedRandom, seededRandom } from '../../../support/engine/seeded-random.js';
 import { checkSessions } from '../../../support/engine/invariants.js';
 

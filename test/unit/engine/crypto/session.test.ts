@@ -5,7 +5,7 @@ import { readMaskedHeader, unmasked, writeMaskedHeader } from '../../../../lib/e
 import { SessionTable } from '../../../../lib/engine/crypto/session-table.js';
 import { Session } from '../../../../lib/engine/crypto/session.js';
 import * as limits from '../../../../lib/engine/crypto/session-limits.js';
-import { keyringOf } from './handshake/handshake-lab.js';
+import { keyringOf } from '../../../support/engine/keyring.js';
 import { bytesOf, hexOf, seededRandom } from '../../../support/engine/seeded-random.js';
 import { CREATED_AT, openText, sealText, sessionPair, setSentCount } from '../../../support/engine/session-pair.js';
 

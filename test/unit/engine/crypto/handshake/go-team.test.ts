@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { keyringOf, Lab } from './handshake-lab.js';
+import { keyringOf } from '../../../../support/engine/keyring.js';
+import { Lab } from './handshake-lab.js';
 import {
   answer,
   finish,

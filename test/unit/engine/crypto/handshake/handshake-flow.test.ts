@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { keyringOf, Lab, LabNode, START } from './handshake-lab.js';
+import { keyringOf } from '../../../../support/engine/keyring.js';
+import { Lab, LabNode, START } from './handshake-lab.js';
 import { takeGoTeam, takeHello, takeOhai, takeOkBoss } from './insider.js';
 import { checkHandshakes, countDials } from '../../../../support/engine/invariants.js';
 

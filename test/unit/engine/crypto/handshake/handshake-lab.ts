@@ -5,7 +5,8 @@ import { Handshakes } from '../../../../../lib/engine/crypto/handshake/handshake
 import { Keyring } from '../../../../../lib/engine/crypto/keyring.js';
 import { SessionTable, type SessionTableLimits } from '../../../../../lib/engine/crypto/session-table.js';
 import type { Session } from '../../../../../lib/engine/crypto/session.js';
-import { bytesOf, seededRandom } from '../../../../support/engine/seeded-random.js';
+import { seededRandom } from '../../../../support/engine/seeded-random.js';
+import { keyringOf } from '../../../../support/engine/keyring.js';
 import { checkHandshakes } from '../../../../support/engine/invariants.js';
 
 export const START = 1_000_000;
@@ -24,14 +25,6 @@ export interface Flight {
   from: Endpoint;
   to: Endpoint;
   datagram: Uint8Array;
-}
-
-/** Keys named by one byte each. */
-export function keyringOf(keys: number[], cluster = 'default'): Keyring {
-  return Keyring.derive(
-    cluster,
-    keys.map(key => bytesOf(key, 32)),
-  );
 }
 
 export class LabNode {

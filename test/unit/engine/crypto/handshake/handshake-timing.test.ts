@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { keyringOf, Lab, START, type Flight } from './handshake-lab.js';
+import { keyringOf } from '../../../../support/engine/keyring.js';
+import { Lab, START, type Flight } from './handshake-lab.js';
 import { readUint32 } from '../../../../../lib/engine/base/byte-order.js';
 import { craftHello, takeHello, takeOhai, unwrap } from './insider.js';
 import { randomUnit } from '../../../../../lib/engine/base/random.js';

@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { writeUint64 } from '../../../../../lib/engine/base/byte-order.js';
 import { helloMac } from '../../../../../lib/engine/crypto/key-schedule.js';
-import { keyringOf, Lab, START } from './handshake-lab.js';
+import { keyringOf } from '../../../../support/engine/keyring.js';
+import { Lab, START } from './handshake-lab.js';
 import { craftHello, takeHello, tamper, unwrap, wrap, type Stage } from './insider.js';
 import { dropOf } from '../snapshot.js';
 

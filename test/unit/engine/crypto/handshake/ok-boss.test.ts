@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { writeUint64 } from '../../../../../lib/engine/base/byte-order.js';
 import type { HandshakeDrop } from '../../../../../lib/engine/crypto/handshake/handshake-events.js';
-import { keyringOf, Lab, START } from './handshake-lab.js';
+import { keyringOf } from '../../../../support/engine/keyring.js';
+import { Lab, START } from './handshake-lab.js';
 import {
   answer,
   craftHello,

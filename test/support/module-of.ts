@@ -1,0 +1,3 @@
+import type { ModuleMetadata } from '@nestjs/common';
+
+export const moduleOf = (metadata: ModuleMetadata) => ({ module: class AppModule {}, ...metadata });
