@@ -206,6 +206,14 @@ it.each(['events', 'one-way messages'])('a backlog of %s is finished before the 
   expect(worker.started).toEqual(upTo(50));
 });
 
+it('a backlog of events is finished if the node is closed before its server', async () => {
+  const { cluster, worker, api } = await startPair(({ onEvent }) => onEvent('work', 20));
+  for (const id of upTo(50)) void api.emit('work', id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.node.close());
+  expect(worker.started).toEqual(upTo(50));
+});
+
 it('a stop does not wait for a backlog that concurrency holds back too', async () => {
   const { cluster, worker, api } = await startPair(({ server, computeFor }) =>
     server.addHandler('work', id => [computeFor(40)(id), cluster.sleep(200)][1], true, { concurrency: 10 }),

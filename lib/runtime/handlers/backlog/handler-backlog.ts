@@ -200,8 +200,11 @@ export class HandlerBacklog {
   }
 
   private readonly check = (): void => {
-    if (this.host.isClosed) return this.isForGroups ? undefined : this.clear();
-    const now = this.host.clock.now();
+    const { isClosed, clock, scheduler } = this.host;
+    if (isClosed && this.isForGroups) return;
+    const now = clock.now();
+    // A closing node still starts the events that wait only for the event loop.
+    if (isClosed && !scheduler.hasReadyFrom(now)) return this.clear();
     for (const queue of this.active) {
       queue.check(now);
       if (queue.length === 0) this.active.delete(queue);
