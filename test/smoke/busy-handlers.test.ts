@@ -224,6 +224,17 @@ it('a stop does not wait for a backlog that concurrency holds back too', async (
   expect(worker.started.length).toBeLessThan(10);
 });
 
+it("a stop waits for a handler without a limit, although its events are behind a limited one's", async () => {
+  const { cluster, worker, api } = await startPair(({ server, onEvent }) => {
+    onEvent('work', 40);
+    server.addHandler('query', () => cluster.sleep(3_000), true, { concurrency: 100 });
+  });
+  for (const id of upTo(50)) for (const pattern of ['query', 'work']) void api.emit(pattern, id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.server.drain());
+  expect(worker.started).toEqual(upTo(50));
+});
+
 it('onMissed of a channel is called again after the messages from before the loss', async () => {
   const { cluster, worker, api } = await startPair(({ node, started, computeFor }) =>
     node.channel('work', { onMissed: () => started.push('missed') }).onBroadcast(() => computeFor(20)('message')),

@@ -15,7 +15,7 @@ const MAX_OWN_WAITING = 128;
 export interface ReadyQueue {
   /** The time that its handlers have taken beyond their share, ms. Owned by the scheduler. */
   debtMs: number;
-  /** When its oldest message arrived, on the node's clock. Undefined if more than the event loop may hold it back. */
+  /** When the oldest message arrived that only the event loop holds back, on the node's clock. */
   readonly waitingSince?: number | undefined;
   /** Starts its next handler, if it still can. Returns whether a further one could start. */
   startNext(): boolean;
@@ -54,8 +54,11 @@ class SenderQueue implements ReadyQueue {
   }
 
   get waitingSince(): number | undefined {
-    const first = this.places.peek();
-    return first?.handlers?.isLimited ? undefined : first?.since;
+    for (let i = 0; i < this.places.length; i++) {
+      const { handlers, since } = this.places.at(i)!;
+      if (!handlers?.isLimited) return since;
+    }
+    return undefined;
   }
 
   push(place: Place): void {
