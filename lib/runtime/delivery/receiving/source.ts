@@ -170,7 +170,7 @@ export class Source {
   receiveGreeting({ positions, knownEpoch, sentAt, after }: Greeting, isByNotice: boolean, now: number): void {
     this.beginWait(this.readPositions(positions, false));
     // A repeated greeting is answered at once.
-    this.setGreeting({ knownEpoch, clockOffset: sentAt - now, after: this.greeting === undefined ? after : 0 });
+    this.greeting = { knownEpoch, clockOffset: sentAt - now, after: this.greeting === undefined ? after : 0 };
     this.reports.way = isByNotice ? 'notice' : 'unicast';
     this.inbox.isOpen ||= isByNotice;
     this.update();
@@ -235,7 +235,7 @@ export class Source {
     }
     if (!isLive) {
       reports.stopWatchingHandlers();
-      this.setGreeting(undefined);
+      this.greeting = undefined;
     } else if ((inbox.isOpen || inbox.lacksEvents) && this.stalledTicks % ASK_AGAIN_TICKS === ASK_TICKS) {
       reports.send({ request: 'idle' });
     } else reports.reviewHandlers();
@@ -272,11 +272,6 @@ export class Source {
   private continuityOf({ flags, epoch, previous }: EventsMessage, ownEpoch: number): Continuity {
     if (epoch < ownEpoch) return 'oldEpoch';
     return previous > this.inbox.received && !(flags & Flag.first) ? 'afterGap' : 'next';
-  }
-
-  /** Every change of the unanswered greeting passes here. */
-  private setGreeting(greeting: OpenGreeting | undefined): void {
-    this.greeting = greeting;
   }
 
   /** Call after each change. Does what has become possible, and asks for ticks while something is outstanding. */
@@ -348,7 +343,7 @@ export class Source {
   private answerGreeting({ knownEpoch, clockOffset }: OpenGreeting): void {
     const { inbox } = this;
     const { interest, engine } = this.host.parts;
-    this.setGreeting(undefined);
+    this.greeting = undefined;
     const grownAt = interest.grownAt(inbox.lane, knownEpoch);
     const isFirstInterest = grownAt === interest.joinedAt;
     const first = isFirstInterest ? inbox.firstGossiped : undefined;
