@@ -48,7 +48,7 @@ export const ADAPTER_WARNINGS: Entries<'GRAPHQL' | 'SOCKETIO'> = {
   },
   GWYH_SOCKETIO_DISCONNECT_RUNNING: {
     cause:
-      'Calls of `handleDisconnect()` were still running after `requestsTimeout`. The shutdown continues without ' +
+      'Calls to `handleDisconnect()` were still running after `requestsTimeout`. The shutdown continues without ' +
       'them.',
     remedy: 'Raise `requestsTimeout`, or make the calls finish sooner.',
   },

@@ -4,7 +4,7 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   GWYH_CACHE_ORM_UNLISTED: {
     cause:
       'The application uses TypeORM, Prisma, Drizzle, MikroORM or Mongoose, but the cache has neither ' +
-      '`transactions` nor `commitLagMs`. A read before a commit can keep the old row cached until its TTL.',
+      '`transactions` nor `commitLagMs`. A read before a commit can keep a stale row cached until its TTL ends.',
     remedy:
       'List the ORM in the `transactions` option of `GwyhCacheModule`. If no transaction writes cached rows, ' +
       'confirm that with `transactions: []`.',
@@ -34,7 +34,7 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   GWYH_CACHE_KEY_UNDEFINED: {
     cause:
       'A key or tag contains `undefined`, or text such as `[object Object]`. Different calls may then share an entry, ' +
-      "and invalidations may miss theirs. A common cause is `keysOf` on an ORM's result that has no id.",
+      "and invalidations may miss the intended entry. A common cause is `keysOf` on an ORM's result that has no id.",
     remedy:
       "Take the id from the method's arguments, await promises, and use an object's properties or `JSON.stringify()`. " +
       'In `@GwyhCached()`, `tags` receives the result and then the arguments. In `@GwyhInvalidates()`, it receives ' +
@@ -71,8 +71,8 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   },
   GWYH_CACHE_INVALIDATION_UNCONFIRMED: {
     cause:
-      'An invalidation with `confirm` was repeated when its handler ended, and not all instances confirmed the ' +
-      'repetition.',
+      'An invalidation with `confirm` was sent again when its handler ended, and not all instances confirmed it ' +
+      'the second time.',
     remedy: 'To receive this failure as an error, invalidate after the commit or inside `cache.transaction()`.',
     see: 'cache-consistency.md#confirmation',
   },
@@ -230,11 +230,11 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
     remedy: 'Cache smaller parts, or set `distribute: false` for this key.',
   },
   GWYH_CACHE_DISTRIBUTE_SECOND_CACHE: {
-    cause: 'Two caches of one node use the same keys. Only the first one shares its values with other replicas.',
+    cause: 'Two caches on the same node use the same keys. Only the first one shares its values with other replicas.',
     remedy: 'Give each cache its own `namespace`.',
   },
   GWYH_CACHE_DISTRIBUTE_NO_SERVICE: {
-    cause: 'The instance shares no values, because it cannot tell which members are its replicas.',
+    cause: 'The instance does not share cached values, because it cannot tell which members are its replicas.',
     remedy: 'Set `service`.',
   },
   GWYH_CACHE_DISTRIBUTE_ALONE_IN_ZONE: {

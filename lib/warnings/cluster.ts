@@ -20,11 +20,11 @@ export const CLUSTER_WARNINGS: Entries<'CLUSTER'> = {
   },
   GWYH_CLUSTER_SEEDS_SILENT: {
     cause:
-      'This instance has peers, such as the other workers on its host, but has met none on a host that `peers` has ' +
-      'listed for three minutes.',
+      'This instance has peers, such as the other workers on its host, but a host listed in `peers` has ' +
+      'not answered once in three minutes.',
     remedy:
-      "Allow UDP between the hosts on every worker's port, and compare keys and clocks. Remove a host that is " +
-      "gone. If the address is this instance's own behind NAT, set `advertise`.",
+      "Allow UDP between the hosts on every worker's port, and compare keys and clocks. If a host is gone, remove it " +
+      'from `peers`. If the address leads back to this instance through NAT, set `advertise`.',
     see: 'options.md#ports',
   },
   GWYH_CLUSTER_KEY_MISMATCH: {

@@ -31,25 +31,29 @@ export const EVENT_WARNINGS: Entries<'EVENT'> = {
   },
   GWYH_EVENT_MISSED: {
     cause:
-      'This instance has missed events. The message gives the reason: an outage outlasted the repair cache, the ' +
-      'instance or network was too slow, or an event was too large or could not be decoded.',
+      'This instance has missed events. The message gives the reason: an outage lasted longer than `repairCache` ' +
+      'keeps events, the instance or network was too slow, or an event was too large or could not be decoded.',
     remedy: 'Follow the advice for that reason. Use `@OnGwyhMissed()` to reload any state that depends on events.',
     see: 'delivery.md#missed-events',
   },
   GWYH_EVENT_BACKPRESSURE: {
-    cause: 'A listener handles events more slowly than they are emitted, so `emit()` takes longer to complete.',
+    cause:
+      'A listener (an instance that handles the event) cannot keep up with the emitted events, so `emit()` takes ' +
+      'longer to complete.',
     remedy: "Raise the listener's `concurrency`, make its handlers faster, or emit more slowly.",
     see: 'delivery.md#backpressure',
   },
   GWYH_EVENT_LISTENER_LEFT_BEHIND: {
     cause:
-      'This instance has stopped waiting for a listener that is too slow or does not answer. That listener may ' +
-      'miss events.',
+      'A listener (an instance that handles the event) is too slow or does not answer, so `emit()` no longer waits ' +
+      'for it. That listener may miss events.',
     remedy: "Check the listener's network, CPU and handlers, or emit more slowly.",
     see: 'delivery.md#backpressure',
   },
   GWYH_EVENT_LEFT_BEHIND: {
-    cause: 'An emitter has stopped waiting for this instance, which did not keep up and may miss events.',
+    cause:
+      'This instance could not keep up with the events from another one, which no longer slows down for it. This ' +
+      'instance may miss events.',
     remedy:
       'Check the network, CPU and handlers of this instance, and raise `concurrency` if the handlers wait for I/O.',
     see: 'delivery.md#backpressure',
@@ -60,8 +64,8 @@ export const EVENT_WARNINGS: Entries<'EVENT'> = {
   },
   GWYH_EVENT_SERVICE_OUTDATED: {
     cause:
-      'A service has instances of an old release that do not announce their handlers. Events for that service ' +
-      'reach only their queue groups.',
+      'A service has instances of an old release that do not announce their handlers. On those instances, events ' +
+      'for that service reach only handlers in queue groups.',
     remedy: 'Upgrade those instances.',
     see: 'older-releases.md',
   },

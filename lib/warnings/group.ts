@@ -24,8 +24,8 @@ export const GROUP_WARNINGS: Entries<'GROUP'> = {
   },
   GWYH_GROUP_DEAD_LETTERS_LOST: {
     cause:
-      'Events of an emitter that has shut down have failed, and no replica of that emitter accepted them as dead ' +
-      'letters.',
+      'Events failed after the instance that emitted them had shut down, and none of its replicas accepted them as ' +
+      'dead letters.',
     remedy: 'Add an `@OnGwyhUndelivered()` method to the application that handles the events.',
   },
   GWYH_GROUP_MEMBER_OUTDATED: {

@@ -93,8 +93,8 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_SERVER_CLOSED: {
     cause:
-      'A `GwyhServer` was started again after it had been closed. Its node no longer takes requests or events of ' +
-      'queue groups.',
+      'A `GwyhServer` was started again after it had been closed. Its node no longer accepts requests or ' +
+      'queue group events.',
     remedy: 'Create a new node and a new server.',
   },
 };

@@ -45,8 +45,9 @@ export const KEYV_WARNINGS: Entries<'KEYV'> = {
   },
   GWYH_KEYV_VALUE_NOT_SHARED: {
     cause:
-      'An instance keeps missing keys that another has set, and does not fill them. The store shares no values, so a ' +
-      'revoked token or a new version number is known only to the instance that set it.',
+      'An instance keeps getting cache misses for keys that another has set, and does not set them itself. The store ' +
+      'does not share values between instances, so a revoked token or a new version number is known only to the ' +
+      'instance that set it.',
     remedy:
       'Keep such data in a shared store, such as Redis. If one already answers these reads, mute this code. The store ' +
       'can detect a second store only in a `CacheModule`, with a node from `GwyhModule`.',

@@ -12,7 +12,7 @@ export const MODULE_WARNINGS: Entries<'MODULE'> = {
     remedy: 'Give each import a `name`, and bind its handlers with `gwyhTransport(name)`.',
   },
   GWYH_MODULE_NOT_INITIALIZED: {
-    cause: 'The process is ending, and the application was never initialized, so its handlers never ran.',
+    cause: 'The process is exiting, and the application was never initialized, so its handlers never ran.',
     remedy: 'Call `app.init()` or `app.listen()` in `main.ts`.',
   },
   GWYH_MODULE_INIT_LATE: {

@@ -16,7 +16,9 @@ export const NETWORK_WARNINGS: Entries<'NETWORK'> = {
     remedy: 'Change `peers`, or set `bind` to `[::]` to use both address families.',
   },
   GWYH_NETWORK_ADDRESS_UNUSABLE: {
-    cause: 'This instance has an address that members do not pass on to each other, so some of them may never find it.',
+    cause:
+      'This instance does not have an ordinary unicast address. Members do not share such an address with each ' +
+      'other, so some of them may never find this instance.',
     remedy: 'Set `bind` or `advertise` to an ordinary unicast address.',
   },
   GWYH_NETWORK_SOCKET_ERROR: {

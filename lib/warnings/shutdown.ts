@@ -15,7 +15,8 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
   },
   GWYH_SHUTDOWN_HANDOVER_PENDING: {
     cause:
-      'The instance is shutting down with unfinished events of queue groups, and no member has taken them over yet.',
+      'The instance is shutting down with unfinished queue group events that it emitted, and no other instance has ' +
+      'taken them over yet.',
     remedy: 'Give the process more time to stop, for example with `terminationGracePeriodSeconds`.',
     see: 'groups.md#shutdown',
   },

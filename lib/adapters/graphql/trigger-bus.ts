@@ -79,7 +79,8 @@ export class TriggerBus {
       const problem = error.message.replace(/^Cannot emit /, '');
       logOf(this.node).warn(
         'GWYH_GRAPHQL_PAYLOAD_LOSSY',
-        `A GraphQL event could not be serialized intact, and was sent as JSON would send it. ${problem}. Logged once.`,
+        'A GraphQL event could not be serialized intact, and was sent as JSON.stringify() would send it. ' +
+          `${problem}. Logged once.`,
       );
       return bytes;
     }

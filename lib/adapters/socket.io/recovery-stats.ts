@@ -30,9 +30,9 @@ export const NO_ATTEMPTS: Readonly<GwyhRecoveryStats> = {
 };
 
 export const EXPLANATIONS: Record<Failure, string> = {
-  unknownSession: 'No instance has its session. If it was away for too long, raise "maxDisconnectionDuration".',
-  unknownOffset: 'Its last event is not known. If this is frequent, raise "maxRecoveryBytes".',
+  unknownSession: 'No instance has its session. If it was disconnected for too long, raise "maxDisconnectionDuration".',
+  unknownOffset: 'The last event that it received is not known here. If this is frequent, raise "maxRecoveryBytes".',
   missingEvents: 'An event was lost, or exceeded "maxMessageBytes", "maxRecoveryBytes" or "maxDisconnectionDuration".',
-  removed: 'socketsJoin(), socketsLeave() or disconnectSockets() selected it while it was away.',
+  removed: 'socketsJoin(), socketsLeave() or disconnectSockets() applied to it while it was disconnected.',
   invalidData: 'Its socket.data cannot be sent between instances. Keep only plain data there.',
 };

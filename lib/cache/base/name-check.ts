@@ -24,7 +24,7 @@ export class NameCheck {
     if (mark === undefined || !this.throttle.admit(`${kind} ${prefixOf(name)}`)) return;
     const sentences = [
       `The cache ${kind} ${quoteKey(name)} contains "${mark}", so different calls may share an entry, and ` +
-        'invalidations may miss theirs.',
+        'invalidations may miss the intended entry.',
       remedyFor(mark),
       ...(kind === 'tag' ? [TAG_PARAMETERS] : []),
       `If the ${kind} is correct, as with an optional argument, add "GWYH_CACHE_KEY_UNDEFINED" to "mutedWarnings".`,

@@ -3,14 +3,17 @@ import { cacheInternalsOf, type Log, LogThrottle } from '../../runtime/internal.
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 const CAUSES = {
-  join: 'The node has joined the cluster, and lacks earlier invalidations. Warm the cache again on its "ready" event.',
+  join:
+    'The node has joined the cluster, and did not receive earlier invalidations. Warm the cache again on its "ready" ' +
+    'event.',
   missed: 'The node has missed messages, which may include invalidations. Its warning "Missed ..." names the cause.',
   gap: "Another instance's invalidations never arrived. Look for a crash, a full send queue or a network fault.",
   freeze:
     'The process was paused, and may have missed invalidations. Look for a blocked event loop, a paused or throttled ' +
-    'container, or a step of the system clock.',
+    'container, or a jump of the system clock.',
   isolation: 'The node has lost its last peer or found one again, and "bypassWhenIsolated" is set.',
-  unreadable: 'An invalidation could not be read. If a later release has sent it, upgrade this instance.',
+  unreadable:
+    'An invalidation could not be read. If the sender runs a newer release of nestjs-gwyh, upgrade this instance.',
 } as const;
 
 /** For each reason, ms. A line has the count, which shows the flushes in between. */

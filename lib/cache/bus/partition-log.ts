@@ -18,7 +18,7 @@ export function logPartitions(
     } else {
       logger.warn(
         'GWYH_CACHE_PARTITIONED',
-        `${type} is partitioned, so entries last at most ${partitionTtlMs} ms ("partitionTtlMs"). ${cause} ` +
+        `${type} is partitioned, so entries expire after at most ${partitionTtlMs} ms ("partitionTtlMs"). ${cause} ` +
           'This is expected after a crash. If it lasts, check that all instances are reachable over UDP.',
       );
     }

@@ -21,7 +21,9 @@ const UNSTORED = {
     code: 'GWYH_CACHE_VALUE_TOO_LARGE',
     after: 1,
     cause: 'it is too large',
-    remedy: 'Raise "maxBytes". For a GwyhCache, you can also pass a "sizeOf" that leaves out what values share.',
+    remedy:
+      'Raise "maxBytes". For a GwyhCache, you can also pass a "sizeOf" that does not count objects shared between ' +
+      'values.',
   },
   'single-use': {
     code: 'GWYH_CACHE_VALUE_SINGLE_USE',
@@ -32,20 +34,21 @@ const UNSTORED = {
   'ended-transaction': {
     code: 'GWYH_CACHE_TRANSACTION_ENDED',
     after: 1,
-    cause: 'its caller was started in a transaction that has ended',
+    cause: 'it was read by a timer or worker that was started in a transaction that has ended',
     remedy: 'Start timers and workers outside transactions.',
   },
   undefined: {
     code: 'GWYH_CACHE_VALUE_UNDEFINED',
     after: 100,
     cause: 'its loader keeps returning undefined',
-    remedy: 'Return null to cache that nothing was found.',
+    remedy: 'Return null to cache the fact that nothing was found.',
   },
   overtaken: {
     code: 'GWYH_CACHE_LOAD_INVALIDATED',
     after: 100,
     cause: 'the key or one of its tags is invalidated during each load',
-    remedy: 'Do not invalidate it in its loader, use narrower tags, or do not cache what changes this often.',
+    remedy:
+      'Do not invalidate the key in its own loader. Use narrower tags, or do not cache data that changes this often.',
   },
   'inner-overtaken': {
     code: 'GWYH_CACHE_DEPENDENCY_INVALIDATED',
@@ -62,8 +65,8 @@ const UNSTORED = {
   expired: {
     code: 'GWYH_CACHE_LOAD_EXPIRED',
     after: 100,
-    cause: 'each load outlasts "sourceLagMs" after an invalidation, or "partitionTtlMs"',
-    remedy: 'Make the loader faster, or do not cache what changes this often.',
+    cause: 'it has expired by the time its loader returns, due to "sourceLagMs" or "partitionTtlMs"',
+    remedy: 'Make the loader faster, or do not cache data that changes this often.',
   },
 } satisfies Record<string, Advice | undefined>;
 
@@ -73,13 +76,13 @@ const DROPPED = {
   'unknown-tags': {
     code: 'GWYH_CACHE_TAGS_UNKNOWN',
     after: 100,
-    cause: 'its loader reads a key with computed tags, whose load has thrown or returned undefined',
+    cause: 'its loader reads a key whose computed tags are unknown, since that load threw or returned undefined',
     remedy: 'Return null from that inner loader, or set "inherit: false" for this key.',
   },
   'too-many-tags': {
     code: 'GWYH_CACHE_TAGS_TOO_MANY',
     after: 100,
-    cause: 'it inherits more keys and tags than the cache can track',
+    cause: 'it depends on more keys and tags than the cache can track',
     remedy: 'Set "inherit: false" for this key and give it tags of its own, or raise "maxEntries".',
   },
 } satisfies Record<string, Advice | undefined>;

@@ -58,7 +58,7 @@ export class Replicas {
     const place = this.zones === undefined ? 'in all zones' : `in the zone ${JSON.stringify(node.zone)}`;
     const sharing = `GwyhCache shares values with the instances of the service ${JSON.stringify(node.instance.service)} ${place}`;
     if (script === undefined) return `${sharing}.`;
-    return `${sharing} whose main script is ${JSON.stringify(script)}. If that fits another application too, set "service" (GWYH_SERVICE).`;
+    return `${sharing} whose main script is ${JSON.stringify(script)}. If another application also matches that description, set "service" (GWYH_SERVICE).`;
   }
 
   private find(id: string, zones: readonly string[] | undefined): MemberId | undefined {

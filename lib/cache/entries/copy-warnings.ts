@@ -15,8 +15,9 @@ const COMPARISONS_PER_PREFIX = 3;
 const MAX_PREFIXES = 1_000;
 
 const REMEDY =
-  "Let the loader return plain data, or use a copy that suits your ORM: lodash's cloneDeep for TypeORM, Prisma and " +
-  "Mongoose's lean(), and $clone() for Mongoose's documents. Turn MikroORM's entities into plain data with toObject().";
+  "Return plain data from the loader, or use a copy function that suits your ORM: lodash's cloneDeep for TypeORM, " +
+  "Prisma and Mongoose's lean(), and $clone() for Mongoose's documents. Turn MikroORM's entities into plain data " +
+  'with toObject().';
 
 /** Warns once for each class whose instances `copy` turns into plain objects, and each prefix whose values it changes. */
 export class CopyWarnings {

@@ -24,8 +24,9 @@ const KEYV_6_WARNING =
   'value. Run "npm install keyv@5", or pass the store itself to CacheModule of @nestjs/cache-manager 12.';
 
 const UNKNOWN_TTL_WARNING =
-  'An entry was written directly to GwyhKeyvStore without a TTL, and never expires: the "ttl" of CacheModule reaches the ' +
-  'store only if the node comes from GwyhModule. Write with cache.set(), or pass a TTL, which can be 0. Logged once.';
+  'An entry was written directly to GwyhKeyvStore without a TTL, and never expires. The "ttl" of CacheModule reaches ' +
+  'the store only if the node comes from GwyhModule. Write with cache.set(), or pass a TTL (0 for no expiry). Logged ' +
+  'once.';
 
 /**
  * An in-process store for `@nestjs/cache-manager` and Keyv. `delete()` and `clear()` reach all instances, and `set()`

@@ -67,9 +67,10 @@ export class UnfilledMisses {
   private warn(key: string): void {
     this.logger.warnOnce(
       CODE,
-      `This instance keeps missing keys that another instance has set, such as ${quoteKey(key)}, and does not fill them. ` +
-        'GwyhKeyvStore shares no values, so keep revoked tokens, sessions and version keys in a shared store, such as ' +
-        `Redis. If such a store already answers these reads, add "${CODE}" to "mutedWarnings".`,
+      `This instance keeps getting cache misses for keys that another instance has set, such as ${quoteKey(key)}, ` +
+        'and does not set them itself. GwyhKeyvStore does not share values between instances, so keep revoked ' +
+        'tokens, sessions and version keys in a shared store, such as Redis. If such a store already answers these ' +
+        `reads, add "${CODE}" to "mutedWarnings".`,
       prefixOf(key),
     );
   }

@@ -9,12 +9,13 @@ const HANG_MS = 10_000;
 const CHECK_MS = 1_000;
 
 const UNFOLLOWED_READERS =
-  'Readers in database transactions may hold all the connections that the load needs: pass "transactions" to ' +
-  'GwyhCacheModule.forRoot(), and run hand-made ones in cache.transaction().';
+  'Callers that wait inside database transactions may have exhausted the connection pool. Pass "transactions" to ' +
+  'GwyhCacheModule.forRoot(), and wrap manually managed transactions in cache.transaction().';
 
 const SECOND_CONNECTION =
-  'The load runs in a transaction or a write method. Its loader probably needs a second connection, while such callers ' +
-  "hold all of the pool. Let the loader query through the transaction's connection, or read before the transaction begins.";
+  'The load runs in a transaction or a write method. Its loader probably needs a second connection, while such ' +
+  "callers have exhausted the pool. Query through the transaction's connection, or read before the transaction " +
+  'begins.';
 
 interface WatchedLoad {
   readonly read: Read;
@@ -61,8 +62,8 @@ export class HangWarning {
 
   private warnOfHang({ read, scope }: WatchedLoad): void {
     const problem =
-      `The load of the cache key ${quoteKey(read.key)} has run for ${HANG_MS / 1_000} s, and its readers still wait. ` +
-      'Set "loadTimeoutMs" to limit that.';
+      `The load of the cache key ${quoteKey(read.key)} has run for ${HANG_MS / 1_000} s, and its callers are still ` +
+      'waiting. Set "loadTimeoutMs" to limit how long they wait.';
     // A full pool also stops all other loads, whose warning must not hide this one.
     if (mayHoldConnection(scope)) this.client.warn('GWYH_CACHE_LOAD_POOL_EXHAUSTED', `${problem} ${SECOND_CONNECTION}`);
     else this.client.warn('GWYH_CACHE_LOAD_STUCK', `${problem} ${UNFOLLOWED_READERS}`);

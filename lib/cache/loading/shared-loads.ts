@@ -146,7 +146,7 @@ export class SharedLoads {
     this.parts.client.warn(
       'GWYH_CACHE_LOAD_SLOW',
       `The load of the cache key ${quoteKey(load.read.key)} has run for over ${maxLoadMs} ms, so another one ` +
-        'starts. Its readers still wait: set "loadTimeoutMs" to limit that.',
+        'starts. Its callers are still waiting. Set "loadTimeoutMs" to limit how long they wait.',
     );
     return undefined;
   }
@@ -211,7 +211,7 @@ export class SharedLoads {
     const cause = error instanceof Error ? error.message : typeof error === 'string' ? error : 'Unknown error';
     this.parts.client.warn(
       'GWYH_CACHE_REFRESH_FAILED',
-      `The load of the cache key ${quoteKey(key)} failed, so its old value is served until "staleMs" ends. ` +
+      `The load of the cache key ${quoteKey(key)} failed, so its stale value is served until "staleMs" ends. ` +
         `Cause: ${JSON.stringify(maskTokens(cutForLog(cause)))}`,
     );
   }

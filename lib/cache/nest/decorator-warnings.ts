@@ -26,7 +26,7 @@ export function warnOfKeyvStore({ cache, label, instance }: Call): void {
   if (providers.some(provider => hasDecorator(provider, '@GwyhCached()'))) return;
   storage.settings.logger.warn(
     'GWYH_KEYV_NOT_INVALIDATED',
-    `${label} drops entries of GwyhCache, but so far this application caches only in a GwyhKeyvStore, which it does ` +
-      'not reach. Call del() of CACHE_MANAGER instead, or cache with @GwyhCached().',
+    `${label} drops entries of GwyhCache, but so far this application caches only in a GwyhKeyvStore, which the ` +
+      'decorator does not invalidate. Call del() on CACHE_MANAGER instead, or cache with @GwyhCached().',
   );
 }

@@ -8,22 +8,23 @@ import type { LoadParts } from '../loading/load.js';
 import { describeDifference, type Difference } from '../base/difference.js';
 
 const CAUSES =
-  'Likely causes: a write does not invalidate this exact key or one of its tags ("*" is no wildcard), or does so before ' +
-  'its commit or over a second after it; the key lacks an argument or the tenant; a caller has modified the cached object; ' +
-  'the writer has never joined this cluster. If only its TTL keeps it fresh, set "verify: 0" for it.';
+  'Likely causes: a write does not invalidate this exact key or one of its tags ("*" is not a wildcard), or does so ' +
+  'before its commit or over a second after it; the key lacks an argument or the tenant; a caller has modified the ' +
+  'cached object; the writer has never joined this cluster. If this key is meant to rely on its TTL alone, set ' +
+  '"verify: 0" for it.';
 
 const CACHED_NULL =
   'The cached value is null, so the row was probably created after the load. Invalidate this key where the row is ' +
-  'created, with "keysOf" if only the result has its id.';
+  'created. Use "keysOf" if the id is known only from the result.';
 
-const ORDER_REMEDY = 'Sort them by a unique column, and let no caller sort the cached array.';
+const ORDER_REMEDY = 'Sort them by a unique column, and do not sort the cached array in place.';
 
 const UNSTABLE_REMEDY = 'It may hold the current time or a random id. Remove that, or set "verify: 0" for this key.';
 
 const EVIDENCE = {
-  lasting: 'and no invalidation explains that',
-  repeated: 'as entries with this prefix keep doing well before any invalidation',
-  alternating: 'and matches it in turn',
+  lasting: 'and no invalidation has arrived for it',
+  repeated: 'and entries with this prefix keep going stale long before they are invalidated',
+  alternating: 'and keeps alternating between matching and differing',
 };
 
 export type Evidence = keyof typeof EVIDENCE;

@@ -118,8 +118,8 @@ export class HandlerChanges {
   private warnOfUnconfirmed(error: unknown): void {
     this.client.warn(
       'GWYH_CACHE_INVALIDATION_UNCONFIRMED',
-      'An invalidation was repeated when its handler ended, and the repetition was not confirmed. To get this as an error, invalidate ' +
-        `after the commit or within cache.transaction(). ${String(error)}`,
+      'The cache sent an invalidation again when its handler ended, and not all instances confirmed it. To receive ' +
+        `this failure as an error, invalidate after the commit or within cache.transaction(). ${String(error)}`,
     );
   }
 }

@@ -37,9 +37,9 @@ export class LostUpdateWarning {
     if (!this.throttle.admit(prefixOf(key))) return;
     this.logger.warn(
       'GWYH_CACHE_LOST_UPDATE',
-      `A transaction has read the key ${quoteKey(key)} from the cache, and then invalidated it. The database did not see ` +
-        'that read, so a write that depends on it can undo a concurrent one. Put @GwyhInvalidates() on the method that ' +
-        'both reads and writes.',
+      `A transaction has read the key ${quoteKey(key)} from the cache, and then invalidated it. The database did ` +
+        'not see that read, so a write that depends on it can overwrite a concurrent write (a lost update). Put ' +
+        '@GwyhInvalidates() on the method that both reads and writes.',
     );
   }
 }

@@ -113,7 +113,7 @@ export class Writer {
       this.client.warn(
         'GWYH_CACHE_TRANSACTION_TOO_LARGE',
         `A transaction has invalidated over ${MAX_REPEATS} keys or tags, so the caches of all instances are cleared ` +
-          'instead. Give those entries a tag, and invalidate that.',
+          'instead. Give those entries a common tag, and invalidate the tag.',
       );
     }
     const isOutermost = !transaction.traits.isSavepoint && currentScope(this.node).transaction?.running === undefined;
@@ -132,8 +132,9 @@ export class Writer {
   private warnOfObservable(): void {
     this.client.warn(
       'GWYH_CACHE_TRANSACTION_OBSERVABLE',
-      'A transaction has returned an Observable, so it has ended before that work begins. Return lastValueFrom() of it. ' +
-        'In an interceptor, you can set "commitLagMs" instead of calling cache.transaction().',
+      'A transaction has returned an Observable, so the transaction ends before the work begins. Return ' +
+        'lastValueFrom(observable) instead. In an interceptor, you can set "commitLagMs" instead of calling ' +
+        'cache.transaction().',
     );
   }
 }

@@ -79,7 +79,7 @@ export class PayloadEncoder {
       this.logger.warn(
         'GWYH_EVENT_PAYLOAD_LOSSY',
         `${isReply ? 'A reply to' : 'A message to'} ${JSON.stringify(pattern.slice(0, MAX_PATTERN_LENGTH))} could not be serialized intact, ` +
-          `and was sent as JSON would send it: ${problem}. Set "payloads" to "strict" to refuse such data. ` +
+          `and was sent as JSON.stringify() would send it: ${problem}. Set "payloads" to "strict" to refuse such data. ` +
           (this.warned.size < MAX_WARNINGS ? 'Logged once per pattern.' : 'Further patterns are not logged.'),
       );
     }

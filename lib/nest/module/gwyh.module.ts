@@ -244,9 +244,8 @@ export class GwyhModule
     if (sameCluster.length < sameName.length && identityOf(sameName[0]!) === identityOf(this)) {
       logger.warnOfSetup(
         'GWYH_MODULE_CLUSTERS_UNNAMED',
-        `GwyhModule is imported for several clusters, ` +
-          'and each runs the handlers of all modules. To separate them, give each import a "name" and bind its ' +
-          'handlers with gwyhTransport(name).',
+        'GwyhModule is imported for several clusters, and each cluster runs all handlers of the application. To ' +
+          'separate them, give each import a "name" and bind its handlers with gwyhTransport(name).',
       );
     }
   }

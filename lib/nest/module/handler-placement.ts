@@ -45,9 +45,10 @@ export class HandlerPlacement {
     if (shared.length === 0) return;
     this.logger.warnOfSetup(
       'GWYH_HANDLER_IN_TWO_APPLICATIONS',
-      `Another application of this process already runs ${listNames(shared)}. Each application is an instance of its own, so ` +
-        'an event can run in both. An application context also serves requests, without the guards and pipes that main.ts ' +
-        'adds to the other application. If one only reads the configuration, close it first, or create it from a module without GwyhModule.',
+      `Another application of this process already runs ${listNames(shared)}. Each application joins the cluster ` +
+        'as a separate instance, so an event can run in both. An application context also serves requests, without ' +
+        'the guards and pipes that main.ts adds to the other application. If one of them only reads the ' +
+        'configuration, close it first, or create it from a module without GwyhModule.',
     );
   }
 

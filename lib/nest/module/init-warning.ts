@@ -18,7 +18,7 @@ function warn(): void {
     .at(-1)
     ?.logger.warn(
       'GWYH_MODULE_NOT_INITIALIZED',
-      'The process ends, and its message handlers never ran: the application was not initialised. ' +
+      'The process is exiting, and its message handlers never ran, because the application was not initialized. ' +
         'Call app.init() or app.listen() in main.ts.',
     );
   pending.clear();

@@ -59,8 +59,8 @@ export class ModuleBootstrap {
       if (firstHook.hasStartupBegun || !registration.isDeferred) return;
       this.logger.warn(
         'GWYH_MODULE_INIT_LATE',
-        `Handlers start although the lifecycle hooks have not run ${INIT_WITHIN_MS} ms after startAllMicroservices(). ` +
-          'Call app.init() before it.',
+        `The lifecycle hooks have not run within ${INIT_WITHIN_MS} ms of startAllMicroservices(), so handlers are ` +
+          'starting without them. Call app.init() before app.startAllMicroservices().',
       );
       registration.defersStart = undefined;
       this.listen().catch(error =>
@@ -124,7 +124,7 @@ export class ModuleBootstrap {
       this.logger.warn(
         'GWYH_MODULE_NOT_LISTENING',
         'Event handlers were registered, but do not run: call app.startAllMicroservices() after ' +
-          'app.connectMicroservice(gwyh), or leave out both. A pure microservice needs app.listen().',
+          'app.connectMicroservice(gwyh), or remove both calls. A pure microservice needs app.listen().',
       );
     }, LISTEN_WITHIN_MS).unref();
   }

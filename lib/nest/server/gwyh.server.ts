@@ -265,7 +265,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     } catch (error) {
       this[LOG].warn(
         'GWYH_HANDLER_OPTION_INVALID',
-        `The handler of ${JSON.stringify(pattern)} has no limit of its own. ${(error as Error).message}`,
+        `The handler of ${JSON.stringify(pattern)} ignores its "concurrency". ${(error as Error).message}`,
       );
       return undefined;
     }
@@ -363,7 +363,7 @@ function warnOfOverrides(prototype: object, bypassed: readonly string[], logger:
   if (unused.length === 0) return;
   logger.warnOfSetup(
     'GWYH_MODULE_OVERRIDE_UNUSED',
-    `A subclass of GwyhServer overrides ${unused.join('(), ')}(), which messages skip on their way to the handlers. ` +
+    `A subclass of GwyhServer overrides ${unused.join('(), ')}(), which this transport does not call. ` +
       'Override addHandler() instead and wrap each handler there, set the option "deserializer", or use an interceptor.',
   );
 }

@@ -66,8 +66,9 @@ export class HandlerWarnings {
     if (this.globPatterns.size > 0) {
       yield [
         'GWYH_HANDLER_PATTERN_GLOB',
-        `Gwyh does not match globs as Redis does, so it takes them literally in ${listPatterns([...this.globPatterns])}. ` +
-          'With "wildcards: true", a wildcard is a whole token between dots: emit "cache.user", and handle "cache.>".',
+        'Gwyh does not match globs as Redis does, so these patterns are matched literally: ' +
+          `${listPatterns([...this.globPatterns])}. With "wildcards: true", a wildcard is a whole token between ` +
+          'dots: emit "cache.user", and handle "cache.>".',
       ];
     }
     if (this.regExpPatterns.size > 0) {
@@ -75,7 +76,7 @@ export class HandlerWarnings {
         'GWYH_HANDLER_PATTERN_REGEXP',
         `Gwyh does not match regular expressions, so it will not run the handlers of ${[...this.regExpPatterns].join(', ')}. ` +
           'List the patterns in an array, or set "wildcards" to true and use a pattern such as "order.>". If Kafka ' +
-          'serves a handler, name that transport: @EventPattern(pattern, Transport.KAFKA).',
+          'is meant to serve a handler, name that transport: @EventPattern(pattern, Transport.KAFKA).',
       ];
     }
     if (this.incompletePatterns.size > 0) {
@@ -92,7 +93,7 @@ export class HandlerWarnings {
         'GWYH_HANDLER_RETRIES_IGNORED',
         `"${defaults.attempts > 1 ? 'attempts' : 'backoff'}" has no effect, because only queue groups retry. The ` +
           `handlers of ${listPatterns([...this.plainPatterns])} run each event once, on every instance. Give them a ` +
-          '"queue", or confirm this with { queue: false } in their extras.',
+          '"queue", or pass { queue: false } to their decorators if they need no retries.',
       ];
     }
   }

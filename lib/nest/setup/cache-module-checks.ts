@@ -21,9 +21,9 @@ export function checkUnlistedOrm(modules: ModulesContainer, logger: Log): void {
   if (orm === undefined) return;
   logger.warnOfSetup(
     'GWYH_CACHE_ORM_UNLISTED',
-    `This application uses ${orm.name}, but the cache does not follow its transactions. A read before a commit can ` +
-      `keep the old row cached until its TTL. Set "transactions: [${orm.token}]" in the options of GwyhCacheModule, ` +
-      'or "transactions: []" if no transaction writes cached rows.',
+    `This application uses ${orm.name}, but the cache cannot detect when its transactions commit. A read before a ` +
+      `commit can keep a stale row cached until its TTL ends. Set "transactions: [${orm.token}]" in the options of ` +
+      'GwyhCacheModule, or "transactions: []" if no transaction writes cached rows.',
   );
 }
 

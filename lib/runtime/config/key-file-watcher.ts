@@ -64,7 +64,8 @@ export class KeyFileWatcher {
       }
       this.settings.logger.warn(
         'GWYH_CONFIG_KEYS_REPLACED',
-        `${KEYS_FILE_VARIABLE} has none of its previous keys. Nodes without the new keys will be unreachable.`,
+        `${KEYS_FILE_VARIABLE} was reloaded, and contains none of its previous keys. Nodes without the new keys ` +
+          'will be unreachable.',
       );
     }
     await this.rotateKeys(keys);

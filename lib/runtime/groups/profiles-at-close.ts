@@ -37,8 +37,8 @@ export class ProfilesAtClose {
     this.hasGivenUp = true;
     this.parts.settings.logger.warn(
       'GWYH_SHUTDOWN_HANDLERS_UNKNOWN',
-      `Closing without the current handlers of ${size === 1 ? '1 member' : `${size} members`}. ` +
-        'A queue group that has just got its first member may have missed the last events of this node. ' +
+      `Shutting down before learning the current handlers of ${size === 1 ? '1 member' : `${size} members`}. ` +
+        'A queue group whose first member has just started may have missed the last events of this node. ' +
         'Check the network and the CPU, or raise "closeTimeoutMs".',
     );
   }

@@ -37,9 +37,9 @@ export class RestartWarning {
     this.hasWarned = true;
     this.parts.settings.logger.warn(
       'GWYH_GROUP_STARTED_LATE',
-      `Queue group ${describeValue(group)} did not get the events (such as ${describeValue(pattern)}) that this node ` +
-        'emitted before its first member started. All instances have just started, so none remembered the group. ' +
-        'To have such events wait, list the group in "expectedGroups". Logged once.',
+      `Queue group ${describeValue(group)} did not get the events (such as ${describeValue(pattern)}) that this ` +
+        'node emitted before the first member of the group started. All instances have just started, so none knew of ' +
+        'the group. To have such events wait, list the group in "expectedGroups". Logged once.',
     );
   }
 }

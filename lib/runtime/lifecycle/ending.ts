@@ -56,7 +56,8 @@ export class Ending {
     if (!hasGrown) return false;
     this.parts.settings.logger.warn(
       'GWYH_SHUTDOWN_SERVICE_ABSENT',
-      `Still closing: events for services without a replica (${waiting}) will be lost if this process is killed now. Start those services.`,
+      `Still closing: events for services without a running replica (${waiting}) will be lost if this process is ` +
+        'killed now. Start those services.',
     );
     return true;
   }

@@ -12,7 +12,9 @@ const MIN_INTERVAL_MS = 1_000;
 const LOG_INTERVAL_MS = 30_000;
 
 const CAUSES: Record<MissedReason, string> = {
-  lost: 'not received, and no longer available for retransmission. To bridge longer outages, raise "repairCache" on all instances',
+  lost:
+    'not received, and no longer available for retransmission. To recover from longer outages, raise "repairCache" ' +
+    'on all instances',
   delayed: 'overdue. The network, this instance or its handlers are too slow for the traffic',
   overload: 'dropped because this instance is overloaded',
   too_large: 'larger than "maxMessageBytes" of this instance. Use the same value on all instances',

@@ -31,8 +31,9 @@ export class SharedPatterns {
     this.warned.add(name);
     this.parts.settings.logger.warn(
       'GWYH_REQUEST_PATTERN_SHARED',
-      `Several services answer ${describeValue(name)}, and send() may ask any of them: ${[...services].sort().map(describeValue).join(', ')}. ` +
-        'To ask one, use GwyhModule.registerClients() or client.forService().',
+      `Several services answer ${describeValue(name)}, and send() may reach any of them: ` +
+        `${[...services].sort().map(describeValue).join(', ')}. To address one service, use ` +
+        'GwyhModule.registerClients() or client.forService().',
     );
   }
 }

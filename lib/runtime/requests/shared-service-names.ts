@@ -49,8 +49,9 @@ export class SharedServiceNames {
     labels.warn(
       'GWYH_CLUSTER_SERVICE_NAME_SHARED',
       `Different applications seem to ${name}: only node ${one} handles ${describeValue(examples[0])}, and only ` +
-        `node ${labels.labelOf(other)} handles ${describeValue(examples[1])}. Clients cannot tell them apart. Give each application its own ` +
-        '"service" or GWYH_SERVICE: in a monorepo, all take the name of one package.json.',
+        `node ${labels.labelOf(other)} handles ${describeValue(examples[1])}. Clients cannot tell them apart. Give ` +
+        'each application its own "service" or GWYH_SERVICE. In a monorepo, all applications take their default name ' +
+        'from the same package.json.',
     );
   }
 

@@ -83,8 +83,8 @@ export class WaitingRequests {
     this.parts.settings.logger.warn(
       'GWYH_REQUEST_OVERLOADED',
       `The handler of ${describeValue(request.name)} is overloaded: callers give up before their requests start. ` +
-        'It skips those, and answers the newest first. Add replicas, make the handler faster, or raise its ' +
-        '"concurrency" if it has one. Logged once per handler.',
+        'This instance sheds those requests, and answers the newest first. Add replicas, make the handler faster, or ' +
+        'raise its "concurrency" if it has one. Logged once per handler.',
     );
   }
 

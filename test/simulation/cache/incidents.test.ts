@@ -220,7 +220,7 @@ it('each open cache logs the beginning of a partition with the missing member, a
   const missing = `Missing: "shop" on "${victim.host}" (${victim.host}:6969).`;
   expect(lines).toEqual([
     expect.stringContaining(
-      `warn: GwyhCache is partitioned, so entries last at most 10000 ms ("partitionTtlMs"). ${missing}`,
+      `warn: GwyhCache is partitioned, so entries expire after at most 10000 ms ("partitionTtlMs"). ${missing}`,
     ),
     `log: GwyhCache is partitioned, and may miss invalidations. ${missing}`,
     ...Array(2).fill('log: GwyhCache is no longer partitioned. Entries have their full lifetime.'),

@@ -12,7 +12,7 @@ const isPartitioned = ({ node }) => internalsOf(node).connectivity?.isPartitione
 const isStale = ({ cache }) => cache.has('a') || cache.has('b');
 const confirm = ({ cache }) => cache.invalidate('a', { confirm: true });
 const lossWarnings = ({ warnings }) => warnings.filter(line => line.startsWith('Lost contact'));
-const seedWarnings = ({ warnings }) => warnings.filter(line => line.includes('never answered'));
+const seedWarnings = ({ warnings }) => warnings.filter(line => line.includes('not answered once'));
 
 async function setUp(size, loss = 0) {
   const cluster = new NodeCluster(1, { conditions: { loss }, defaults: () => ({ service: 'shop' }) });

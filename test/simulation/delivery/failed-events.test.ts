@@ -66,8 +66,8 @@ it.each([
   [{ ...QUEUE, attempts: 2, backoff: { maxMs: NaN } }, /"backoff.maxMs" cannot be NaN/, 2],
   [{ ...QUEUE, attempts: 2, backoff: { initialMs: 9, maxMs: 8 } }, /at least "initialMs", 9/, 2],
   [{ ...QUEUE, attempts: 2, retryIf: false }, /ignores its "retryIf".*use a function/, 2],
-  [{ ...QUEUE, retryIf: () => true }, /"retryIf" needs "attempts"/, 1],
-  [{ backoff: {} }, /"backoff" needs a "queue"/, 1],
+  [{ ...QUEUE, retryIf: () => true }, /"retryIf" has no effect without "attempts"/, 1],
+  [{ backoff: {} }, /"backoff" has no effect without a "queue"/, 1],
 ])('the extras %j draw a warning, and the handler still runs', async (extras, warning, attempts) => {
   const { logger, confirm } = await start([extras, () => fail()]);
   expect(logger.of('warn')).toEqual([expect.stringMatching(warning)]);

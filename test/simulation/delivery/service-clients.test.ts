@@ -272,7 +272,7 @@ describe('attempts', () => {
 
   it('warn outside a group', async () => {
     await join('billing', [on('a', { attempts: 2 }, record)]);
-    expect(cluster.warnings).toEqual([expect.stringContaining('needs a "queue"')]);
+    expect(cluster.warnings).toEqual([expect.stringContaining('has no effect without a "queue"')]);
   });
 
   it("are awaited by a test cluster's settle()", async () => {

@@ -4,7 +4,7 @@ import { internalsOf } from '../../../lib/runtime/node-internals.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import { numbers, startServer } from './servers.js';
 
-const WARNING = /^Closing without the current handlers of 1 member\./;
+const WARNING = /^Shutting down before learning the current handlers of 1 member\./;
 
 /** Starts a group's first member, and returns once the emitter has heard of its profile but does not have it. */
 async function startGroup({
@@ -153,7 +153,7 @@ it.each([
     await cluster.outcome(Promise.all(servers.map(stop)));
     expect(races.flat(), 'members that left while their profile was awaited').not.toEqual([]);
     expect(cluster.nodes.filter(node => node.isClosed)).toHaveLength(10);
-    expect(cluster.warnings.filter(line => line.startsWith('Closing without'))).toEqual([]);
+    expect(cluster.warnings.filter(line => line.startsWith('Shutting down before learning'))).toEqual([]);
   },
 );
 

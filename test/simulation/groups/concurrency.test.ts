@@ -23,5 +23,5 @@ it.each([false, 'jobs'])("a handler's concurrency replaces the module's, with th
 it.each([0, 1.5, 'many'])("the invalid concurrency %j warns, and leaves the module's", async concurrency => {
   const { starts, warnings } = await countStarts([{ concurrency }], { concurrency: 3 });
   expect(starts).toEqual([3]);
-  expect(warnings).toEqual([expect.stringContaining('"job.0" has no limit of its own')]);
+  expect(warnings).toEqual([expect.stringContaining('"job.0" ignores its "concurrency"')]);
 });

@@ -114,7 +114,7 @@ describe('the dead letter of a job that was handed over', () => {
       'is logged if no instance starts in time',
       40_000,
       [],
-      [expect.stringContaining('"shop" has not taken 3 dead letters')],
+      [expect.stringContaining('"shop" did not receive 3 dead letters')],
     ],
   ])('%s', async (_, absentMs, ids, warnings) => {
     const lab = await start(1);
@@ -164,7 +164,7 @@ describe('the dead letter of a job that was handed over', () => {
     await lab.pass(8_000);
     const heir = await addShop(lab);
     await lab.pass(12_000);
-    const logged = unstored(lab.all[0]).map(line => Number(/taken (\d+) .*maxSendQueueBytes/.exec(line)[1]));
+    const logged = unstored(lab.all[0]).map(line => Number(/did not receive (\d+) .*maxSendQueueBytes/.exec(line)[1]));
     expect(logged).not.toEqual([]);
     expect(logged.reduce((sum, count) => sum + count, stored(heir).length)).toBe(10);
   });
@@ -218,7 +218,7 @@ describe('the dead letter of a job that was handed over', () => {
     await emitAndClose(lab, 3, DOOMED);
     await lab.pass(6_000);
     await lab.close(lab.all[0]);
-    expect(unstored(lab.all[0])).toEqual([expect.stringMatching(/3 dead letters .* closed first/)]);
+    expect(unstored(lab.all[0])).toEqual([expect.stringMatching(/3 dead letters .* shut down before/)]);
   });
 
   it('is logged if it is too large for the instance, and holds up no other', async () => {

@@ -52,7 +52,7 @@ async function restart({ steps, emitters = 1 }, { extras, keyOf }, ms) {
   await lab.pass(60_000);
   const stored = lab.givenUp.map(([id]) => id);
   const vanished = JOBS - new Set([...lab.done, ...stored]).size;
-  const isLogged = lab.all.some(({ warnings }) => warnings.some(line => /dead letter.* closed first/.test(line)));
+  const isLogged = lab.all.some(({ warnings }) => warnings.some(line => /dead letter.* shut down before/.test(line)));
   return { ran: lab.done.length, stored: stored.length, vanished, isLogged };
 }
 

@@ -172,7 +172,7 @@ it('a reply waits for the confirmation of its repeat, whose failure draws a warn
     },
   });
   expect(await call()).toBe('saved');
-  expect(warnings).toEqual([expect.stringContaining('not confirmed')]);
+  expect(warnings).toEqual([expect.stringContaining('not all instances confirmed')]);
 });
 
 /** A route runs `outer`, which gets a function that starts `inner` as a handler, in the way of Nest's integrations. */

@@ -171,7 +171,7 @@ describe('a node that cannot do what it is told', () => {
     await start({ cluster: 'billing' });
     await network.run(16_000);
     expect(warnings()).toContainEqual(
-      expect.stringContaining('Another cluster or program on this machine has port 6969'),
+      expect.stringContaining('Another cluster or program on this machine is using port 6969'),
     );
   });
 

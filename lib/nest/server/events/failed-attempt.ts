@@ -37,7 +37,7 @@ export async function reportFailedAttempt(attempt: FailedAttempt, logger: Log): 
   const failure = { ...summarizeError((retryable ?? thrown[0]!).error), isFinal: retryable === undefined };
   const place = group === NO_GROUP ? '' : ` in queue group ${describeValue(group)}`;
   const count = attempts > 1 ? `, in attempt ${context.getAttempt()} of ${attempts}` : '';
-  const verdict = failure.isFinal ? ', and "retryIf" gives it up' : '';
+  const verdict = failure.isFinal ? ', and "retryIf" ruled out a retry' : '';
   logger.error('GWYH_HANDLER_FAILED', `${subject} failed${place}${count}${verdict}: ${describeError(failure)}`);
   return failure;
 }

@@ -89,8 +89,8 @@ export class GroupHandlers {
     if (attempts !== wanted.attempts) {
       this.host.logger.warn(
         'GWYH_HANDLER_ATTEMPTS_DIFFER',
-        `The handlers of ${describeValue(pattern)} in queue group ${describeValue(group)} differ in "attempts", ` +
-          'and the lowest value applies to all of them. Give each a group of its own.',
+        `The handlers of ${describeValue(pattern)} in queue group ${describeValue(group)} have different "attempts", ` +
+          'and the lowest value applies to all of them. Give each handler its own queue group, or use the same value.',
       );
     }
     this.patterns.set(key, {

@@ -40,7 +40,7 @@ export function parseRetries(
   if (!isInGroup || (extras.attempts === undefined && defaults.attempts === 1)) {
     logger.warn(
       'GWYH_HANDLER_RETRIES_IGNORED',
-      `${subject} runs each event once: "${given}" needs ${isInGroup ? '"attempts"' : 'a "queue"'}.`,
+      `${subject} is not retried, because "${given}" has no effect without ${isInGroup ? '"attempts"' : 'a "queue"'}.`,
     );
     return RUN_ONCE;
   }

@@ -57,7 +57,7 @@ export class StuckWarnings {
       'GWYH_HANDLER_STUCK',
       `Handlers of ${describeValue(labels.pattern)} in queue group ${describeValue(labels.queue ?? OTHER_PATTERNS)} are stuck: ` +
         `${stuck} of ${open} have run for over ${Math.floor(limitMs / 1_000)} s, and ${backlog} events wait for a ` +
-        'free slot. Give the calls that they await a timeout.',
+        'free "concurrency" slot. Add a timeout to the calls that the handlers await.',
     );
   }
 }

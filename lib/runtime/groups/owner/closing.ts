@@ -131,7 +131,8 @@ export class Closing implements HandOverHost {
     this.parts.settings.logger.warn(
       'GWYH_SHUTDOWN_HANDOVER_PENDING',
       `Still closing: up to ${count === 1 ? '1 event' : `${count} events`} will be lost if this process is killed now, ` +
-        'because no member has taken over. Give the process time to stop, or lower "closeTimeoutMs".',
+        'because no other instance has taken over the unfinished work. Give the process time to stop, or lower ' +
+        '"closeTimeoutMs".',
     );
     return true;
   }

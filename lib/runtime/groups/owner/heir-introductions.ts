@@ -39,9 +39,9 @@ export class HeirIntroductions {
     this.hasWarned = true;
     settings.logger.warn(
       'GWYH_GROUP_MEMBER_OUTDATED',
-      `Unfinished events were handed over to ${labels.nameOf(member)}, which runs release 0.7.0 or earlier. If it gives ` +
-        "one up, the emitter's service gets no dead letter: see that member's log. Upgrade the members of the queue " +
-        'group, or give them an @OnGwyhUndelivered() method.',
+      `Unfinished events were handed over to ${labels.nameOf(member)}, which runs release 0.7.0 or earlier. If one ` +
+        "fails there, the emitter's service gets no dead letter, and only that member logs the failure. Upgrade the " +
+        'members of the queue group, or give them an @OnGwyhUndelivered() method.',
     );
   }
 }

@@ -6,9 +6,9 @@ const LOG_INTERVAL_MS = 10_000;
 
 const CAUSES = {
   noHeir: 'none of its instances could be reached within "requestTimeoutMs"',
-  full: 'the waiting ones have filled "maxSendQueueBytes"',
+  full: 'the dead letters that are waiting to be sent have filled "maxSendQueueBytes"',
   dropped: 'its instance has a lower "maxMessageBytes", or is short of memory',
-  closed: 'this node closed first',
+  closed: 'this instance shut down before it could hand them over',
 };
 
 export type UnstoredCause = keyof typeof CAUSES;
@@ -42,8 +42,9 @@ export class UnstoredWarnings {
       const letters = count === 1 ? `1 dead letter (${eventId})` : `${count} dead letters (first ${eventId})`;
       this.parts.settings.logger.warn(
         'GWYH_GROUP_DEAD_LETTERS_LOST',
-        `Service ${describeValue(service)} has not taken ${letters} of an instance that is gone: ${CAUSES[cause]}. ` +
-          'To store such events here, add an @OnGwyhUndelivered() method to this application.',
+        `Service ${describeValue(service)} did not receive ${letters} for events that one of its former instances ` +
+          `had emitted: ${CAUSES[cause]}. To store such events here, add an @OnGwyhUndelivered() method to this ` +
+          'application.',
       );
     }
   }

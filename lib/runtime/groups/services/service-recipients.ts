@@ -185,7 +185,7 @@ export class ServiceRecipients {
     this.parts.labels.warn(
       'GWYH_EVENT_SERVICE_OUTDATED',
       `Service ${describeValue(service)} has members of an earlier release that do not list their handlers. ` +
-        'Events for that service reach only their queue groups. Upgrade them.',
+        'On those members, events for that service reach only handlers in queue groups. Upgrade them.',
     );
   }
 }

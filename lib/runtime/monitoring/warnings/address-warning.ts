@@ -7,8 +7,8 @@ export function warnOfDiscardedHosts(hosts: readonly string[], logger: Log): voi
   for (const host of hosts.filter(isDiscarded)) {
     logger.warn(
       'GWYH_NETWORK_ADDRESS_UNUSABLE',
-      `Members do not pass on the address ${host}, so some may never find this node, and miss its events. ` +
-        'Set "bind" or "advertise" to an ordinary unicast address.',
+      `Members do not share an address such as ${host} with each other, so some may never find this node, and miss ` +
+        'its events. Set "bind" or "advertise" to an ordinary unicast address.',
     );
   }
 }

@@ -35,7 +35,8 @@ export class BackpressureWarnings {
     if (this.periodMs < LOGGED_MS || !this.throttle.admit()) return;
     this.logger.warn(
       'GWYH_EVENT_BACKPRESSURE',
-      `Backpressure delays emits of ${describe()}, which is not keeping up. Other listeners get the events at once.`,
+      `Backpressure delays emits of ${describe()}, which is not keeping up. Other listeners get the events without ` +
+        'delay.',
     );
   }
 }

@@ -134,8 +134,9 @@ export class ConnectionWarnings {
       return;
     }
     const fix =
-      ` Another cluster or program on this machine has port ${bind.port}. Choose a port for each cluster: all its nodes ` +
-      'name it in "peers", one has it in "bind", and the others bind port 0.';
+      ` Another cluster or program on this machine is using port ${bind.port}. Give each cluster its own port. List ` +
+      'that port in "peers" on all nodes of the cluster, set it in "bind" on one of them, and bind port 0 on the ' +
+      'others.';
     // After a join, the port may be that of a member that has fallen silent.
     const isPortForeign = isDisplaced && !this.hasJoined();
     logger.warn('GWYH_CLUSTER_NO_RESPONSE', `${this.explainIsolation()} Still trying.${isPortForeign ? fix : ''}`);

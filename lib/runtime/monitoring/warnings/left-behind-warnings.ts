@@ -28,11 +28,13 @@ export class LeftBehindWarnings {
   ) {
     this.listeners = this.summarize(
       'GWYH_EVENT_LISTENER_LEFT_BEHIND',
-      '. A listener that is left behind may miss events. Check its network, CPU and handlers, or emit more slowly.',
+      '. emit() no longer waits for such a listener, so it may miss events. Check its network, CPU and handlers, ' +
+        'or emit more slowly.',
     );
     this.origins = this.summarize(
       'GWYH_EVENT_LEFT_BEHIND',
-      ', which did not keep up and may miss events. Check its network, CPU and handlers, and "concurrency".',
+      ', which did not keep up and may miss events. Check its network, CPU and handlers, and raise "concurrency" ' +
+        'if the handlers wait for I/O.',
     );
   }
 

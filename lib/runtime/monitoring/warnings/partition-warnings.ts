@@ -43,9 +43,9 @@ export class PartitionWarnings {
     if (added.length === 0) return;
     this.logger.warn(
       'GWYH_CLUSTER_SEEDS_SILENT',
-      `Some seeds have never answered in ${SILENT_SEED_MS / 60_000} minutes: ${summarize(added)}. Instances there get ` +
-        'no events or cache invalidations from this one. Allow UDP in both directions, and check that keys, cluster ' +
-        'name and clocks match. If a host is gone, remove it from "peers" (GWYH_PEERS).',
+      `Some seeds have not answered once in ${SILENT_SEED_MS / 60_000} minutes: ${summarize(added)}. Instances ` +
+        'there get no events or cache invalidations from this one. Allow UDP in both directions, and check that ' +
+        'keys, cluster name and clocks match. If a host is gone, remove it from "peers" (GWYH_PEERS).',
     );
   }
 }

@@ -153,7 +153,7 @@ describe('an application whose shutdown outlasts the grace period', () => {
     const { writer, outlastGracePeriod } = await startPair();
     writer.client.forService('absent').emit('changed', 1);
     await outlastGracePeriod();
-    expect(writer.logger.of('warn')).toContainEqual(expect.stringContaining('without a replica (1)'));
+    expect(writer.logger.of('warn')).toContainEqual(expect.stringContaining('without a running replica (1)'));
   });
 
   it('delivers what it has emitted while it was cut off', async () => {

@@ -47,7 +47,9 @@ describe('startAllMicroservices() before init()', () => {
     const { server, logger } = await startMicroservice({ onModuleInit() {} });
     await vi.advanceTimersByTimeAsync(5_000);
     expect(server.isListening).toBe(true);
-    expect(logger.of('warn')).toContainEqual(expect.stringContaining('Call app.init() before it'));
+    expect(logger.of('warn')).toContainEqual(
+      expect.stringContaining('Call app.init() before app.startAllMicroservices()'),
+    );
   });
 
   it('waits for a hook however long it takes', async () => {

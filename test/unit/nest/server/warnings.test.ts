@@ -236,5 +236,5 @@ it.each([
   const controllers = patterns.map(pattern => handler(EventPattern(pattern), () => {}));
   const { logger } = await start({ wildcards }, { controllers });
   const warnings = logger.of('warn').filter(line => line.includes('globs'));
-  expect(warnings).toEqual([expect.stringContaining(`literally in ${globs.join(', ')}. `)]);
+  expect(warnings).toEqual([expect.stringContaining(`matched literally: ${globs.join(', ')}. `)]);
 });

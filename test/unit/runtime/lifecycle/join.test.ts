@@ -68,7 +68,7 @@ it('nodes in 240.0.0.0/4 find each other through one seed', async () => {
 });
 
 it.each([
-  [{ bind: '0.1.2.3:6969' }, [expect.stringContaining('do not pass on the address 0.1.2.3')]],
+  [{ bind: '0.1.2.3:6969' }, [expect.stringContaining('do not share an address such as 0.1.2.3')]],
   [{ bind: '0.1.2.3:6969', advertise: '240.1.2.3:6969' }, []],
 ])('an address that gossip discards draws a warning unless another is advertised: %j', async (options, expected) => {
   const cluster = new NodeCluster();

@@ -51,6 +51,6 @@ describe('the dead letter of a departed emitter', () => {
     const { lab, worker } = await leaveFailingJob();
     await lab.pass(3_000);
     await lab.close(worker);
-    expect(unstored(worker)).toEqual([expect.stringMatching(/1 dead letter .* closed first/)]);
+    expect(unstored(worker)).toEqual([expect.stringMatching(/1 dead letter .* shut down before/)]);
   });
 });

@@ -99,7 +99,9 @@ describe('the operator is told', () => {
     network.advance(15_000);
     expect(warned.length).toBe(1);
     expect(warned[0]).toContain('No response from the seeds (127.0.0.1:6969)');
-    expect(warned[0]).toContain('Another cluster or program on this machine has port 6969. Choose a port for each');
+    expect(warned[0]).toContain(
+      'Another cluster or program on this machine is using port 6969. Give each cluster its own port',
+    );
     port = 6969;
     network.advance(600_000);
     expect(warned.length).toBe(1);
