@@ -177,7 +177,7 @@ describe('entries without maxBytes', () => {
 
   it('are not read again and again if that is expensive', async () => {
     const { a } = await startPair({ maxEntries: 20 });
-    const ownKeys = vi.fn(() => []);
+    const ownKeys = vi.fn<() => string[]>(() => []);
     const value = { rows: Array.from({ length: 1_000 }, () => ({})), probe: new Proxy({}, { ownKeys }) };
     fakeHeap(1e6);
     for (let i = 0; i < 200; i++) await a.wrap(`${i}`, () => value);
