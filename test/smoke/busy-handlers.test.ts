@@ -235,6 +235,43 @@ it("a stop waits for a handler without a limit, although its events are behind a
   expect(worker.started).toEqual(upTo(50));
 });
 
+it('a stop waits for a backlog that stays below its concurrency', async () => {
+  const { cluster, worker, api } = await startPair(({ server, computeFor }) =>
+    server.addHandler('work', id => [computeFor(40)(id), cluster.sleep(200)][1], true, { concurrency: 100 }),
+  );
+  for (const id of upTo(50)) void api.emit('work', id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.server.drain());
+  expect(worker.started).toEqual(upTo(50));
+});
+
+it.each(['events', 'broadcasts', 'messages of a channel'])("left comes after the member's %s", async way => {
+  const [handle, send] = WAYS[way];
+  const { cluster, worker, api } = await startPair(handle);
+  worker.node.on('left', () => worker.started.push('left'));
+  for (const id of upTo(50)) void send(api, id);
+  await cluster.pass(20);
+  await cluster.outcome(api.node.close());
+  await cluster.pass(2_000);
+  expect(worker.started).toEqual([...upTo(50), 'left']);
+});
+
+it.each([
+  { reason: 'lost', last: 'missed', times: 2 },
+  { reason: 'delayed', last: 99, times: 1 },
+])('missed is repeated after the events from before a gap, without a second flush: %j', async row => {
+  const { cluster, worker, api } = await startPair(({ onEvent }) => onEvent('work', 20));
+  const flushes = [];
+  worker.node.on('missed', () => worker.started.push('missed'));
+  worker.node.channel('cache', { onMissed: info => flushes.push(info) });
+  for (const id of upTo(100)) void api.emit('work', id);
+  await cluster.pass(100);
+  worker.node.parts.missed.add({ reason: row.reason }, undefined);
+  await cluster.pass(5_000);
+  const times = worker.started.filter(data => data === 'missed').length;
+  expect([worker.started.at(-1), times, flushes.length]).toEqual([row.last, row.times, 1]);
+});
+
 it('onMissed of a channel is called again after the messages from before the loss', async () => {
   const { cluster, worker, api } = await startPair(({ node, started, computeFor }) =>
     node.channel('work', { onMissed: () => started.push('missed') }).onBroadcast(() => computeFor(20)('message')),

@@ -77,7 +77,12 @@ export class NodeParts {
     this.labels = new MemberLabels(settings, host);
     this.listeners = new NodeListeners(logger);
     this.joinState = new JoinState(host, this.listeners.createList<JoinStage, JoinStage>());
-    this.missed = new MissedNotifier(network, this.labels, info => this.listeners.missed.emit(info));
+    this.missed = new MissedNotifier(
+      network,
+      this.labels,
+      info => this.listeners.missed.emit(info),
+      callback => this.handlerScheduler.afterWaiting(callback, ''),
+    );
     this.undelivered = new UndeliveredWarnings(logger);
     this.unhandled = new UnhandledEvents(network, logger, this.meters);
     this.backpressure = new BackpressureWarnings(network, logger);

@@ -339,6 +339,8 @@ export class RunningNode {
     parts.joinState.update();
     if (parts.listeners.member(event.type).all.length === 0) return;
     const state = event.type === 'left' ? 'left' : event.member.state;
-    parts.listeners.member(event.type).emit({ ...this.describe(event.member), state });
+    const member = { ...this.describe(event.member), state };
+    // Otherwise an earlier message could bring a departed member back into the application's state.
+    parts.handlerScheduler.afterSender(member.id, () => parts.listeners.member(event.type).emit(member));
   }
 }

@@ -42,11 +42,15 @@ export class MissedNotifier {
   private readonly logs: Partial<Record<MissedReason, Coalescer<MissedInfo>>> = {};
   /** False if the pending notification is only for a late join, which has its own log line. */
   private needsLog = false;
+  /** Whether the pending notification is for events that will never arrive. */
+  private hasGap = false;
 
   constructor(
     clock: Clock,
     private readonly logger: Pick<Log, 'warn'>,
     notify: (info: MissedInfo) => void,
+    /** See `HandlerScheduler.afterWaiting()`. */
+    afterWaitingEvents: (callback: () => void) => void,
   ) {
     const log = (info: MissedInfo): void => logger.warn('GWYH_EVENT_MISSED', describeMissed(info));
     const logOptions = { intervalMs: LOG_INTERVAL_MS, merge: mergeMissed, emit: log };
@@ -58,6 +62,8 @@ export class MissedNotifier {
       this.logs[info.reason] = log;
       if (this.needsLog) log.add(info);
       this.needsLog = false;
+      if (this.hasGap) afterWaitingEvents(() => this.repeat(info));
+      this.hasGap = false;
       notify(info);
     };
     this.notifications = new Coalescer(clock, {
@@ -71,7 +77,13 @@ export class MissedNotifier {
   add(info: MissedInfo, channel: MissedEvent['channel']): void {
     this.pendingChannels.add(channel);
     this.needsLog = true;
+    this.hasGap ||= info.reason !== 'delayed';
     this.notifications.add(info);
+  }
+
+  /** Events from before the gap have run since the notification, and may have overwritten what the application reloaded. */
+  private repeat(info: MissedInfo): void {
+    if (this.pendingChannels.size === 0) this.notifications.add(info);
   }
 
   /** Reports the events from before a late first join, to the application and to these channels. */

@@ -50,6 +50,8 @@ export class HandlerQueue implements ReadyQueue {
   private limit: number;
   private hasOwnLimit = false;
   private running = 0;
+  /** Its events that wait, here or in a queue for several patterns. */
+  private unstarted = 0;
   private isDraining = false;
   private finished = 0;
   private finishedInLastPeriod = 0;
@@ -81,7 +83,7 @@ export class HandlerQueue implements ReadyQueue {
 
   /** Whether a limit may hold its events back too. Handlers that only compute have ended whenever the event loop turns. */
   get isLimited(): boolean {
-    return this.concurrency !== undefined && this.running > 0;
+    return this.running > 0 && this.running + this.unstarted > (this.concurrency ?? Infinity);
   }
 
   get waitingSince(): number | undefined {
@@ -137,7 +139,7 @@ export class HandlerQueue implements ReadyQueue {
     this.waiting.push(event);
     this.length++;
     this.bytes += event.bytes;
-    this.countInMeter(event, 1);
+    this.countWaiting(event, 1);
     this.unreportedSince = Math.min(this.unreportedSince, event.since);
   }
 
@@ -203,16 +205,17 @@ export class HandlerQueue implements ReadyQueue {
     if (this.length === 0 && !this.isBusy) this.line.reportRoom();
   }
 
-  private countInMeter({ target }: WaitingEvent, change: 1 | -1): void {
-    const { meter } = target ?? this;
-    if (meter !== undefined) meter.backlog += change;
+  private countWaiting({ target }: WaitingEvent, change: 1 | -1): void {
+    const owner = target ?? this;
+    owner.unstarted += change;
+    if (owner.meter !== undefined) owner.meter.backlog += change;
   }
 
   private uncount(event: WaitingEvent): void {
     const { waiting } = this;
     this.length--;
     this.bytes -= event.bytes;
-    this.countInMeter(event, -1);
+    this.countWaiting(event, -1);
     while (waiting.length > 0 && waiting.peek()!.run === undefined) waiting.shift();
   }
 }

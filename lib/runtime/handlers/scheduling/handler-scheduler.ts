@@ -24,8 +24,8 @@ export interface ReadyQueue {
 /** A message's place among those of its sender. */
 export interface Place {
   readonly start: () => void;
-  /** When it arrived, on the node's clock. */
-  readonly since: number;
+  /** When it arrived, on the node's clock. Undefined for a notification, which a shutdown does not wait for. */
+  readonly since?: number;
   /** Says whether `concurrency` may hold it back too. */
   readonly handlers?: { readonly isLimited: boolean } | undefined;
 }
@@ -45,6 +45,7 @@ class SenderQueue implements ReadyQueue {
   private readonly places = new Fifo<Place>();
 
   constructor(
+    readonly sender: NodeId,
     readonly lane: string,
     private readonly onEmpty: () => void,
   ) {}
@@ -56,7 +57,7 @@ class SenderQueue implements ReadyQueue {
   get waitingSince(): number | undefined {
     for (let i = 0; i < this.places.length; i++) {
       const { handlers, since } = this.places.at(i)!;
-      if (!handlers?.isLimited) return since;
+      if (since !== undefined && !handlers?.isLimited) return since;
     }
     return undefined;
   }
@@ -129,7 +130,7 @@ export class HandlerScheduler {
   waitInOrder(sender: NodeId, place: Place, lane = ''): void {
     const { senders } = this;
     const key = sender + lane;
-    const queue = senders.get(key) ?? put(senders, key, new SenderQueue(lane, () => senders.delete(key)));
+    const queue = senders.get(key) ?? put(senders, key, new SenderQueue(sender, lane, () => senders.delete(key)));
     queue.push(place);
     this.wait(queue);
   }
@@ -137,8 +138,20 @@ export class HandlerScheduler {
   /** Calls back once for each sender, after its messages that now wait in the lane. */
   afterWaiting(callback: () => void, lane: string): void {
     this.placeDeferred();
-    for (const queue of this.senders.values())
-      if (queue.lane === lane) queue.push({ start: callback, since: this.clock.now() });
+    for (const queue of this.senders.values()) if (queue.lane === lane) queue.push({ start: callback });
+  }
+
+  /** Calls back after the sender's messages that now wait in any lane, or at once if there are none. */
+  afterSender(sender: NodeId, callback: () => void): void {
+    this.placeDeferred();
+    const queues = [...this.senders.values()].filter(queue => queue.sender === sender);
+    let remaining = queues.length;
+    if (remaining === 0) return callback();
+    const start = (): void => {
+      remaining--;
+      if (remaining === 0) callback();
+    };
+    for (const queue of queues) queue.push({ start });
   }
 
   /** Whether a message that had arrived by that time waits only for the event loop. */
