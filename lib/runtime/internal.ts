@@ -103,7 +103,12 @@ export { type Definition, NODE_METRICS } from './monitoring/statistics/node-metr
 
 // What `nest` and `cache` tell each other, since neither imports the other
 export type { BeginEnclosure, HandlerEnclosure, HandlerEnding } from './base/handler-enclosure.js';
-export { noteOptionsProvider, type OptionsProvider, optionsProviders } from './base/options-providers.js';
+export {
+  noteOptionsProvider,
+  type OptionsProvider,
+  optionsProviders,
+  takeOptionsProviders,
+} from './base/options-providers.js';
 export { cachedMethodMark, KEYV_STORE, MODULE_CACHE, type ModuleCacheMark } from './base/setup-marks.js';
 
 // The real network and real time

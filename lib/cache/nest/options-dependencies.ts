@@ -1,4 +1,4 @@
-import { type OptionsProvider, optionsProviders } from '../../runtime/internal.js';
+import { type OptionsProvider, takeOptionsProviders } from '../../runtime/internal.js';
 
 /** The parts of Nest's dynamic modules and custom providers that lead to other providers. */
 interface Definition {
@@ -19,7 +19,7 @@ const classes = new WeakSet<object>();
  * for the dependencies of a class before any provider can see the container.
  */
 export function isOptionsDependency(type: object): boolean {
-  for (const each of optionsProviders.unexamined.splice(0)) examine(each);
+  for (const each of takeOptionsProviders()) examine(each);
   return classes.has(type);
 }
 

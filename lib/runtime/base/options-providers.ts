@@ -14,9 +14,23 @@ export interface LateLookup {
   find(moduleRef: unknown, token: unknown): object | 'pending' | undefined;
 }
 
-export const optionsProviders: { readonly unexamined: OptionsProvider[]; lookup?: LateLookup } = { unexamined: [] };
+export const optionsProviders: { lookup?: LateLookup } = {};
+
+/** Held weakly, because only the cache's decorators take them, and a factory may refer to a whole application. */
+let unexamined: WeakRef<OptionsProvider>[] = [];
+
+/** Keeps each of those for as long as Nest could call its factory. */
+const byFactory = new WeakMap<object, OptionsProvider>();
 
 /** It is examined later, when each `forwardRef()` has a target. */
-export function noteOptionsProvider(module: object, token: unknown): void {
-  optionsProviders.unexamined.push({ module, token });
+export function noteOptionsProvider(module: { readonly providers?: readonly unknown[] }, token: unknown): void {
+  const noted = { module, token };
+  const providers = module.providers as { provide?: unknown; useFactory: object }[];
+  byFactory.set(providers.find(({ provide }) => provide === token)!.useFactory, noted);
+  unexamined = [...unexamined.filter(each => each.deref() !== undefined), new WeakRef(noted)];
+}
+
+/** Returns those that were noted since the last call. */
+export function takeOptionsProviders(): OptionsProvider[] {
+  return unexamined.splice(0).flatMap(each => each.deref() ?? []);
 }

@@ -1,3 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { forwardRef, Global, Inject, Injectable, Module, Scope } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
@@ -119,4 +122,20 @@ it('a cached service that the options do not inject still needs a cache at start
   const imports = [moduleOf([Settings, Prices])];
   const gossip = GwyhModule.forRootAsync({ imports, inject: [Settings], useFactory: () => ({}) });
   await expect(start([gossip])).rejects.toThrow('import GwyhCacheModule.forRoot()');
+});
+
+it('forRootAsync() remembers a factory only while the application can use it', async () => {
+  const Settings = defineSettings();
+  const gossip = GwyhModule.forRootAsync({ imports: [moduleOf([Settings])], inject: [Settings], useFactory: zoneOf });
+  const unused = [GwyhModule, GwyhCacheModule].map(module => {
+    const options = { useFactory: () => ({}) };
+    module.forRootAsync(options);
+    return new WeakRef(options.useFactory);
+  });
+  await setImmediate();
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  expect(unused.map(factory => factory.deref())).toEqual([undefined, undefined]);
+  const [app] = await start([gossip, GwyhCacheModule.forRoot()]);
+  await expectCaching(app.get(Settings));
 });
