@@ -26,7 +26,8 @@ export class HiddenFields {
   /** Checks the values that a Keyv 5 is given, since its store receives only their text. */
   watch(keyv: Keyv): void {
     if (this.logger.isMuted(CODE)) return;
-    keyv.hooks.addHandler('preSet', ({ value }: { value: unknown }) => {
+    // A subclass or a mock may lack Keyv's hooks, and an error here would fail each `set()` unnoticed.
+    keyv.hooks?.addHandler?.('preSet', ({ value }: { value: unknown }) => {
       // Without a serializer, the store keeps the instance.
       if (keyv.serialize) void this.check(value);
     });

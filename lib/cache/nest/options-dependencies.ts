@@ -8,7 +8,7 @@ interface Definition {
   readonly provide?: unknown;
   readonly useClass?: unknown;
   readonly useExisting?: unknown;
-  readonly inject?: readonly unknown[];
+  readonly inject?: readonly unknown[] | null;
 }
 
 const classes = new WeakSet<object>();
@@ -30,8 +30,8 @@ function examine({ module, token: root }: OptionsProvider): void {
     const listed = providers.filter(provider => provider === token || provider.provide === token);
     // A global module need not be imported. Its classes are usually their own tokens.
     for (const provider of listed.length > 0 ? listed : [token]) {
-      const { useClass = provider, useExisting, inject = [] } = (provider ?? {}) as Definition;
-      const dependencies = typeof useClass === 'function' ? dependenciesOf(useClass) : [useExisting, ...inject];
+      const { useClass = provider, useExisting, inject } = (provider ?? {}) as Definition;
+      const dependencies = typeof useClass === 'function' ? dependenciesOf(useClass) : [useExisting, ...(inject ?? [])];
       for (const dependency of dependencies.filter(Boolean)) tokens.add(unwrap(dependency));
       for (let type = useClass; typeof type === 'function'; type = Object.getPrototypeOf(type)) classes.add(type);
     }

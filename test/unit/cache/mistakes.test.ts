@@ -236,6 +236,14 @@ describe('GwyhKeyvStore and @Exclude()', () => {
     expect(warnings).toEqual([warning(code, '"Admin".*"hash"'), warning(code, '"Card".*"pin"')]);
     expect(warnings.join()).not.toContain(TOKEN);
   });
+
+  it('the store works in a Keyv that has replaced its hooks', async () => {
+    const hooks = { trigger() {} };
+    const storesOf = node => [Object.assign(new Keyv(new GwyhKeyvStore(node)), { hooks })];
+    const { app } = await startApps(1, withStores(storesOf));
+    await app.get(CACHE_MANAGER).set('a', 1);
+    expect(await app.get(CACHE_MANAGER).get('a')).toBe(1);
+  });
 });
 
 describe('misses of keys that another instance has set', () => {

@@ -63,6 +63,17 @@ it.each<[string, (Settings) => { token; providers; imports? }]>([
     }),
   ],
   [
+    'beside a factory whose "inject" is null',
+    Settings => ({
+      token: 'S',
+      providers: [
+        Settings,
+        { provide: 'T', inject: null, useFactory: () => 1 },
+        { provide: 'S', inject: [Settings, 'T'], useFactory: settings => settings },
+      ],
+    }),
+  ],
+  [
     'as a base class',
     Settings => {
       class Derived extends Settings {}
