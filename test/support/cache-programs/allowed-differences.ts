@@ -44,7 +44,7 @@ export const ALLOWED_DIFFERENCES = [
   },
   {
     page: GUIDE,
-    sentence: 'Without either, the cache can keep old rows until their TTL.',
+    sentence: 'Without either option, the cache can keep stale rows until their TTL expires.',
     read: (read, run) => run.apps.setup === 'neither option' && writesBefore(read, run).some(isUnfollowed),
   },
   {
@@ -57,7 +57,7 @@ export const ALLOWED_DIFFERENCES = [
   {
     page: TRANSACTIONS,
     sentence:
-      'A long, unfollowed transaction at REPEATABLE READ can store a row that another connection has changed since.',
+      'A long, untracked transaction at REPEATABLE READ can cache a row that another connection has changed in the meantime.',
     read: (read, run) =>
       run.reads.some(
         each =>
@@ -72,7 +72,8 @@ export const ALLOWED_DIFFERENCES = [
   },
   {
     page: TRANSACTIONS,
-    sentence: 'A lock or isolation level that the followed call does not name.',
+    sentence:
+      'The cache does not know about a lock, or about an isolation level that you do not pass to the tracked call.',
     read: (read, run) =>
       read.transaction?.isolation === 'REPEATABLE READ' &&
       !read.transaction.isNamed &&
@@ -94,25 +95,27 @@ export const ALLOWED_DIFFERENCES = [
   },
   {
     page: TRANSACTIONS,
-    sentence: 'An unfollowed transaction can wait for a shared load that needs its connection.',
+    sentence:
+      "An untracked transaction can wait for another caller's load, while that load waits for the transaction's connection.",
     hang: run => run.blocking.some(({ isFollowed }) => !isFollowed),
   },
   {
     page: GUIDE,
-    sentence: 'If ten such transactions hold all ten connections, they wait forever. That also happens without a cache',
+    sentence:
+      'When ten such transactions hold all ten connections of a pool, they deadlock. The same happens without a cache',
     // Only their timing has saved the concurrent calls without a cache.
     hang: run => run.program.copies.length > 0 && run.exhaustsPool,
   },
   {
     page: 'guides/cache-verify.md',
-    sentence: "If an entry's first check differs, the loader runs again to recognize values such as random ids.",
+    sentence: 'If an entry differs on its first check, the cache runs the loader again',
     // Each write can make a row and the page differ, on both instances.
     queries: (extra, run) => run.program.options.verify > 0 && extra <= 6 * run.writes.length,
     reloadedHit: run => run.program.options.verify > 0,
   },
   {
     page: GUIDE,
-    sentence: 'With `loadTimeoutMs` or `staleMs`, a loader can run on after its request has ended.',
+    sentence: 'With `loadTimeoutMs` or `staleMs`, a loader can keep running after its request has ended.',
     queryAfterRelease: run => refreshes(run) || run.program.options.loadTimeoutMs < Infinity,
     // No program reaches its timeout, and nothing is kept from a loader that loses a race.
     read: (read, run) => refreshes(run) && read.value === FOREIGN_VALUE,
