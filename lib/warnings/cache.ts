@@ -103,14 +103,14 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
       'A loader has run for 10 seconds. The data source is slow, or the callers that wait for it hold all ' +
       'connections of the database pool.',
     remedy: 'Set `loadTimeoutMs`. If the callers are in transactions, also set `transactions`.',
-    see: '../guides/cache.md#the-connection-pool',
+    see: '../guides/cache.md#connection-pool-exhaustion',
   },
   GWYH_CACHE_LOAD_POOL_EXHAUSTED: {
     cause:
       'A loader is stuck inside a transaction or a write method. It probably waits for a second database ' +
       'connection while transactions hold the whole pool.',
     remedy: "Query through the transaction's connection, or read the value before the transaction begins.",
-    see: '../guides/cache.md#the-connection-pool',
+    see: '../guides/cache.md#connection-pool-exhaustion',
   },
   GWYH_CACHE_REFRESH_FAILED: {
     cause: 'A loader failed while refreshing an entry. The stale value is served until `staleMs` ends.',
