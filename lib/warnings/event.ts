@@ -67,6 +67,6 @@ export const EVENT_WARNINGS: Entries<'EVENT'> = {
       'A service has instances of an old release that do not announce their handlers. On those instances, events ' +
       'for that service reach only handlers in queue groups.',
     remedy: 'Upgrade those instances.',
-    see: 'older-releases.md',
+    see: '../upgrading.md#mixed-clusters',
   },
 };
