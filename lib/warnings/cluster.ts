@@ -60,7 +60,7 @@ export const CLUSTER_WARNINGS: Entries<'CLUSTER'> = {
       'A member answers other instances, but not this one. A firewall separates the two, or one of them is starved ' +
       'of CPU. Another instance relays their messages where possible.',
     remedy: 'Allow UDP between all instances in both directions, and check their CPU load.',
-    see: 'delivery.md#bad-paths',
+    see: 'delivery.md#network-failures',
   },
   GWYH_CLUSTER_LATE_JOIN: {
     cause:

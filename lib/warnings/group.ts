@@ -20,7 +20,7 @@ export const GROUP_WARNINGS: Entries<'GROUP'> = {
       'All instances have restarted, and this one emitted events before the first member of a queue group had ' +
       'started. The group did not get those events.',
     remedy: 'List the group in `expectedGroups`, so that events wait for it.',
-    see: '../guides/queue-groups.md#groups-that-have-no-member',
+    see: '../guides/queue-groups.md#waiting-for-workers-to-start',
   },
   GWYH_GROUP_DEAD_LETTERS_LOST: {
     cause:

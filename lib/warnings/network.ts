@@ -30,7 +30,7 @@ export const NETWORK_WARNINGS: Entries<'NETWORK'> = {
   GWYH_NETWORK_MTU_TOO_SMALL: {
     cause: 'The network path to a member drops large UDP datagrams. Only small events can use that path.',
     remedy: 'Raise the MTU of the network or tunnel to at least 1,280 bytes.',
-    see: 'delivery.md#narrow-and-slow-paths',
+    see: 'delivery.md#small-mtus-and-slow-networks',
   },
   GWYH_NETWORK_OFFLOAD_DROPPED: {
     cause:

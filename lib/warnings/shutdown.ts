@@ -35,6 +35,6 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
       'The process exited before its events or cache invalidations were sent, typically through `process.exit()` ' +
       'or an uncaught error. This warning goes to stderr instead of the logger.',
     remedy: 'Await `app.close()` or `node.close()` before the process exits.',
-    see: 'delivery.md#start-and-stop',
+    see: 'delivery.md#startup-and-shutdown',
   },
 };
