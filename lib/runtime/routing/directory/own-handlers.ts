@@ -27,7 +27,7 @@ export interface Registration extends Account {
   /** False for this library's own handlers, such as that of a confirmed invalidation. They never wait for others. */
   readonly runsApplicationCode: boolean;
   readonly concurrency: number;
-  readonly waiting: ServeOptions['waiting'];
+  readonly waiting: { begin(): void; end(): void } | undefined;
   readonly matches: ((name: HandlerName) => boolean) | undefined;
   readonly meter: Meter | undefined;
   /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
