@@ -4,20 +4,16 @@ import type { Bench } from './bench.js';
 import { environment } from './environment.js';
 import { runWithChildren } from './processes.js';
 import { bare } from './bare/bare.js';
-import { EVENT_ROWS, FAULT_SECONDS } from './faults/events/rows.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { fleet, FLEET_DEFAULTS } from './fleet/fleet.js';
 import { guard } from './guard/guard.js';
-import { invalidation } from './invalidation/invalidation.js';
+import { invalidation, INVALIDATION_DEFAULTS } from './invalidation/invalidation.js';
 import { overload } from './overload/overload.js';
 import { PEAK_SECONDS } from './overload/workload.js';
-import { requests } from './requests/requests.js';
-import { ROWS as SERVICE_ROWS } from './services/rows.js';
-import { DEFAULTS, services } from './services/services.js';
 import { shop, SHOP_DEFAULTS } from './shop/shop.js';
 import { CONTENDERS as SHOP_CONTENDERS } from './shop/workload.js';
-import { keys, patterns } from './transports/variants.js';
+import { patterns } from './transports/variants.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
 import { zones } from './zones/zones.js';
@@ -26,13 +22,10 @@ const BENCHES = {
   shop,
   invalidation,
   fleet,
-  services,
   transports,
   patterns,
-  keys,
   bare,
   zones,
-  requests,
   faults,
   overload,
   websockets,
@@ -60,21 +53,16 @@ Options:
                         invalidation: gwyh,redis,bentocache (default: all)
                         fleet: gwyh,redis,nats (default: all)
                         zones: the strategies (default: all)
-                        faults: requests, or some of ${ROWS.map(({ name }) => name).join(',')};
-                          events, or some of ${EVENT_ROWS.map(({ name }) => name).join(',')} (default: all)
-                        services: ${SERVICE_ROWS.map(({ name }) => name).join(',')} (default: all)
+                        faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
   --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
-  --transports <name>   services: gwyh or nats (default: both)
-  --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
-                        overload: as for faults
-                        shop, invalidation, fleet: as for services, with one warm-up for all runs
-  --warm-up <seconds>   services, invalidation: the load before the measurement (default: ${DEFAULTS.warmUpSeconds})
+  --runs <n>            faults, overload: give the median and range of this many runs (default: 1)
+                        shop, invalidation, fleet: the same, with one warm-up for all runs (default: ${INVALIDATION_DEFAULTS.runs})
+  --warm-up <seconds>   invalidation: the load before the measurement (default: ${INVALIDATION_DEFAULTS.warmUpSeconds})
                         shop: the same, at full speed (default: ${SHOP_DEFAULTS.warmUpSeconds})
                         fleet: the same, at the low rate (default: ${FLEET_DEFAULTS.warmUpSeconds})
-  --seconds <seconds>   services, invalidation: the measurement (default: ${DEFAULTS.seconds})
-                        faults: the length of a listener's fault (default: ${FAULT_SECONDS})
+  --seconds <seconds>   invalidation: the measurement (default: ${INVALIDATION_DEFAULTS.seconds})
                         overload: the length of a peak (default: ${PEAK_SECONDS})
-  --verbose             services, faults, overload: print the applications' warnings
+  --verbose             faults, overload: print the applications' warnings
   --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
                         fleet: the numbers of replicas (default: ${FLEET_DEFAULTS.sizes.join(',')})
   --clients <n>         websockets: clients per server (default: 1)

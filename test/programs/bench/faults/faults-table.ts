@@ -2,7 +2,6 @@ import { numberText, spreadText } from '../../report/text.js';
 import { textTable } from '../text-table.js';
 import { verdictsText } from '../verdicts.js';
 import { type Contender, CONTENDER_TITLES, CONTENDERS } from './contenders.js';
-import { EVENT_FAULTS_HEAD, eventFaultCells, eventFaultsMethod } from './events/events-table.js';
 import { type FaultsResult, figuresOf, type RowResult } from './result.js';
 import { judgeFaults } from './targets.js';
 import { REPLICAS, REQUESTS_PER_SECOND, TIMEOUT_MS, WORK_MS } from './workload.js';
@@ -15,29 +14,15 @@ export const FAULTS_HEAD = [
 ];
 
 export function faultsTable(result: FaultsResult): string {
-  const { rows, eventRows, natsVersion } = result;
-  return [
-    `Figures are the median and range of ${(rows[0] ?? eventRows[0])!.runs.length} run(s).\n`,
-    ...(rows.length === 0 ? [] : requestParts(result)),
-    ...(eventRows.length === 0
-      ? []
-      : [
-          `${eventFaultsMethod(eventRows, natsVersion)}\n`,
-          textTable(EVENT_FAULTS_HEAD, eventRows.flatMap(eventFaultCells)),
-        ]),
-    verdictsText(judgeFaults(result)),
-  ].join('\n');
-}
-
-/** The figures, and why requests failed. */
-function requestParts(result: FaultsResult): string[] {
   const { rows } = result;
   return [
+    `Figures are the median and range of ${rows[0]!.runs.length} run(s).\n`,
     `${faultsMethod(result)}\n`,
     textTable(FAULTS_HEAD, rows.map(faultCells)),
     `${repeatsText(rows)}\n`,
     `Errors, summed over the runs:\n${rows.flatMap(errorLines).join('') || '  none\n'}`,
-  ];
+    verdictsText(judgeFaults(result)),
+  ].join('\n');
 }
 
 export function faultsMethod({ rows, natsVersion }: FaultsResult): string {

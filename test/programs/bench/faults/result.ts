@@ -1,5 +1,4 @@
 import type { Contender } from './contenders.js';
-import type { EventRowResult } from './events/result.js';
 import type { Outcomes } from './measure-row.js';
 import type { Row } from './rows.js';
 
@@ -9,9 +8,7 @@ export interface RowResult extends Pick<Row, 'name' | 'title' | 'kind' | 'timeou
 
 export interface FaultsResult {
   readonly natsVersion: string;
-  /** The faults of a replica that serves requests. */
   readonly rows: readonly RowResult[];
-  readonly eventRows: readonly EventRowResult[];
 }
 
 /** One figure of one contender in each run. */

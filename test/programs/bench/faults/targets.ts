@@ -1,11 +1,10 @@
 import { median } from '../statistics.js';
 import { atMost, type Verdict } from '../verdicts.js';
 import { type Contender, CONTENDER_TITLES } from './contenders.js';
-import { judgeEventRow } from './events/targets.js';
 import { type FaultsResult, figuresOf, type RowResult } from './result.js';
 
-export function judgeFaults({ rows, eventRows }: FaultsResult): Verdict[] {
-  return [...rows.flatMap(judgeRow), ...eventRows.flatMap(judgeEventRow)];
+export function judgeFaults({ rows }: FaultsResult): Verdict[] {
+  return rows.flatMap(judgeRow);
 }
 
 /** Comparisons with NATS use the medians. What must never happen is judged by the worst run. */

@@ -1,4 +1,4 @@
-import type { PlannedEvent } from '../members/schedule.js';
+import type { PlannedEvent } from './schedule.js';
 
 export interface ReplicaReport {
   /** By the id of the key. 0 where it has not happened at this replica. */

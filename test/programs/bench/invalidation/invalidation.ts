@@ -2,25 +2,31 @@ import { barrier } from '../barrier.js';
 import type { Bench } from '../bench.js';
 import { versionOf } from '../environment.js';
 import { choicesOption, countOption } from '../list-option.js';
-import { poissonSchedule } from '../members/schedule.js';
 import { checkRequirements } from '../requirements.js';
 import { invalidationTable } from './invalidation-table.js';
 import { measureContender } from './measure-contender.js';
 import { measureHits, measureNestHits, measureSizes } from './measure-hits.js';
 import { DELAYED, type Network, ONE_HOST } from './networks.js';
 import type { InvalidationResult } from './result.js';
+import { poissonSchedule } from './schedule.js';
 import { judge } from './targets.js';
 import { CONTENDERS, PER_SECOND } from './workload.js';
 
 /** About 100 s after its start, every Node.js process runs a full garbage collection. The warm-up lasts beyond that. */
-const DEFAULTS = { runs: 5, warmUpSeconds: 120, seconds: 30, hitsPerRound: 200_000, sizes: [100_000, 1_000_000] };
+export const INVALIDATION_DEFAULTS = {
+  runs: 5,
+  warmUpSeconds: 120,
+  seconds: 30,
+  hitsPerRound: 200_000,
+  sizes: [100_000, 1_000_000],
+};
 const QUICK = { runs: 1, warmUpSeconds: 2, seconds: 2, hitsPerRound: 20_000, sizes: [1_000, 10_000] };
 
 export const invalidation: Bench<InvalidationResult> = {
   summary: "cache invalidations and hits, beside Nest's Redis transport and bentocache",
 
   async run({ isQuick, progress, args }) {
-    const defaults = isQuick ? QUICK : DEFAULTS;
+    const defaults = isQuick ? QUICK : INVALIDATION_DEFAULTS;
     const runs = countOption(args, '--runs') ?? defaults.runs;
     const warmUpSeconds = countOption(args, '--warm-up') ?? defaults.warmUpSeconds;
     const seconds = countOption(args, '--seconds') ?? defaults.seconds;
@@ -30,8 +36,7 @@ export const invalidation: Bench<InvalidationResult> = {
 
     async function measureOn(network: Network): Promise<InvalidationResult['contenders']> {
       progress(`${network.replicas} replicas: ${warmUpSeconds} s of warm-up, then ${runs} x ${seconds} s`);
-      const roles = Array.from({ length: network.replicas }, () => ({ service: 'shop', emits: 'invalidations' }));
-      const schedule = poissonSchedule(roles, PER_SECOND, warmUpSeconds + runs * seconds);
+      const schedule = poissonSchedule(network.replicas, PER_SECOND, warmUpSeconds + runs * seconds);
       const load = { schedule, warmUpSeconds, seconds, runs, whenAllReady: barrier(chosen.length) };
       const results = await Promise.all(chosen.map(contender => measureContender(contender, network, load)));
       return Object.fromEntries(chosen.map((contender, i) => [contender, results[i]]));

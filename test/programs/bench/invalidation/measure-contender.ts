@@ -1,5 +1,5 @@
 import { nowUs, pauseUntil } from '../clock.js';
-import type { PlannedEvent } from '../members/schedule.js';
+import type { PlannedEvent } from './schedule.js';
 import { pause, until, Worker } from '../processes.js';
 import { type Counters, readCounters } from '../shared-host.js';
 import { percentile, roundedAll } from '../statistics.js';

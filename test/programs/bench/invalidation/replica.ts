@@ -1,6 +1,6 @@
 /** A replica in a process of its own. It invalidates keys on a schedule, and notes when each key is dropped. */
 import { nowUs, pauseUntil } from '../clock.js';
-import type { PlannedEvent } from '../members/schedule.js';
+import type { PlannedEvent } from './schedule.js';
 import { serveQuestions } from '../processes.js';
 import { APPLICATIONS, type ReplicaSetup } from './applications.js';
 import type { ReplicaReport } from './drops.js';

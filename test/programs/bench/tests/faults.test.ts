@@ -1,6 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { EventOutcome } from '../faults/events/result.js';
-import { judgeEventRow } from '../faults/events/targets.js';
 import { OpenLoop } from '../faults/open-loop.js';
 import type { RowResult } from '../faults/result.js';
 import { openRunRecorder, RunLog } from '../faults/run-log.js';
@@ -43,30 +41,6 @@ describe('the targets of the faults benchmark', () => {
 
   it('allow no repeated request in any run', () => {
     expect(missed(undefined, [0, 0, 0], [0, 0, 0], [0, 0, 0, 1])).toEqual(['gwyh: no request runs twice']);
-  });
-});
-
-function missedEvents(...runs: Partial<EventOutcome>[]): string[] {
-  const nats = { baselineP99Ms: 2, p99Ms: 2, lost: 0, longestEmitMs: 1 };
-  const row = { name: 'row', title: 'Row', seconds: 10, runs: runs.map(run => ({ nats, gwyh: { ...nats, ...run } })) };
-  return judgeEventRow(row).flatMap(({ target, isMet }) => (isMet ? [] : [target]));
-}
-
-describe('the targets for events', () => {
-  it('allow three times the p99 in the median', () => {
-    expect(missedEvents({}, { p99Ms: 6 }, { p99Ms: 90 })).toEqual([]);
-    expect(missedEvents({}, { p99Ms: 7 }, { p99Ms: 7 })).toEqual(['p99 with the fault / before']);
-  });
-
-  it('reject a baseline that was slow already', () => {
-    expect(missedEvents({ baselineP99Ms: 5_000, p99Ms: 5_000 })).toEqual(['p99 before the fault, ms']);
-  });
-
-  it('allow no loss and no emit() over 1.5 s in any run', () => {
-    expect(missedEvents({}, { lost: 1 }, { longestEmitMs: 1_501 })).toEqual([
-      'lost at healthy listeners',
-      'longest emit(), ms',
-    ]);
   });
 });
 

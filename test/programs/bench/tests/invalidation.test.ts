@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { poissonSchedule } from '../invalidation/schedule.js';
 import { countLost, latenciesOf } from '../invalidation/drops.js';
 import { invalidationCells } from '../invalidation/invalidation-table.js';
 import { judge } from '../invalidation/targets.js';
@@ -48,4 +49,14 @@ describe('the invalidation benchmark', () => {
     const missed = judge(result).filter(({ isMet }) => !isMet);
     expect(missed).toMatchObject([{ target: 'p50, gwyh / Redis transport', measured: 1 }]);
   });
+});
+
+it('a Poisson schedule has the given rate for each replica', () => {
+  const events = poissonSchedule(2, 1_000, 20);
+  expect(events.every(({ dueMs }) => dueMs < 20_000)).toBe(true);
+  for (const replica of [0, 1]) {
+    const count = events.filter(({ emitter }) => emitter === replica).length;
+    // Seven standard deviations.
+    expect(Math.abs(count - 20_000)).toBeLessThan(1_000);
+  }
 });

@@ -10,7 +10,7 @@ import {
   Transport,
 } from '@nestjs/microservices';
 import { EMPTY, lastValueFrom, type Observable } from 'rxjs';
-import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhRecordBuilder } from '../../../../lib/index.js';
+import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../../lib/index.js';
 import {
   type Addresses,
   BENCH_PATTERN,
@@ -28,9 +28,6 @@ const CLIENT = 'BENCH_CLIENT';
 const PATTERNS = Number(process.env.BENCH_PATTERNS ?? 1);
 const NAMES = PATTERNS === 1 ? [BENCH_PATTERN] : Array.from({ length: 8 }, (_, i) => `bench.${1_000 + i}`);
 
-/** How many ordering keys take turns. */
-const KEYS = Number(process.env.BENCH_KEYS ?? 0);
-
 /** As an application would write them: the address and nothing else. */
 function natsOptions({ host, port }: Addresses) {
   return { transport: Transport.NATS as const, options: { servers: [`nats://${host}:${port}`] } };
@@ -45,8 +42,7 @@ function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
   return {
     emit(run, version, sentAtUs) {
       const event = eventOf(run, version, sentAtUs);
-      const data = KEYS === 0 ? event : new GwyhRecordBuilder(event).setKey(version % KEYS).build();
-      last = client.emit(NAMES[version % PATTERNS] ?? `bench.${version}`, data);
+      last = client.emit(NAMES[version % PATTERNS] ?? `bench.${version}`, event);
     },
     accepted: () => lastValueFrom(last, { defaultValue: undefined }),
   };

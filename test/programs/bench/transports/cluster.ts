@@ -42,8 +42,6 @@ export class Cluster {
     private readonly emitter: Worker,
     private readonly listeners: readonly Worker[],
     readonly broker: Broker | undefined,
-    /** Whether the listeners are one queue group, and so share the events. */
-    private readonly isGroup: boolean,
   ) {}
 
   /** Needs `size + 2` hosts. */
@@ -95,7 +93,7 @@ export class Cluster {
     }
     const question: EmitterQuestion = { kind: 'reaches', listeners: size };
     await until(() => emitter.ask<boolean>(question), FORMING_MS, `${size} listeners over ${transport}`);
-    return new Cluster(transport, emitter, listeners, broker, variables.GWYH_QUEUE !== undefined);
+    return new Cluster(transport, emitter, listeners, broker);
   }
 
   /** How many listeners there are. */
@@ -148,14 +146,8 @@ export class Cluster {
     return this.broker === undefined ? pids : [...pids, this.broker.pid];
   }
 
-  /** A queue group counts as one listener. */
-  private async report(): Promise<ListenerReport[]> {
-    const reports = await this.askAll<ListenerReport>({ kind: 'report' });
-    if (!this.isGroup) return reports;
-    const lastAtUs = Math.max(...reports.map(report => report.lastAtUs));
-    const latenciesUs = reports.flatMap(report => report.latenciesUs);
-    const duplicates = reports.reduce((sum, report) => sum + report.duplicates, 0);
-    return [{ received: total(reports), duplicates, lastAtUs, latenciesUs, metrics: {} }];
+  private report(): Promise<ListenerReport[]> {
+    return this.askAll<ListenerReport>({ kind: 'report' });
   }
 
   private async untilSilent(events: number): Promise<ListenerReport[]> {

@@ -10,13 +10,10 @@ const ROUNDS = 5;
 const WARM_UP_SECONDS = 4;
 const ROUND_SECONDS = 0.5;
 const FIRST_EVENTS = 5_000;
-const UNLOADED_EVENTS = 150;
-const UNLOADED_PER_SECOND = 500;
 
 /** The first variant divided by the second, for each run. */
 export interface Ratios {
   readonly throughput: number[];
-  readonly latencyP50: number[];
 }
 
 export type PatternsResult = Record<'eight' | 'ids', Ratios>;
@@ -36,19 +33,6 @@ export const patterns: Bench<PatternsResult> = {
     ),
 };
 
-export const keys: Bench<Ratios> = {
-  summary: 'a queue group at full speed with 1,000 ordering keys, beside the same without keys',
-  run: options =>
-    withHosts(LISTENERS + 2, options.args, hosts =>
-      run(hosts, options, { GWYH_QUEUE: 'bench', BENCH_KEYS: '1000' }, { GWYH_QUEUE: 'bench' }),
-    ),
-  table: ({ throughput, latencyP50 }) =>
-    textTable(
-      ['with keys / without', 'median', 'lowest', 'highest'],
-      [row('events/s', throughput), row('unloaded p50', latencyP50)],
-    ),
-};
-
 type Variables = Record<string, string>;
 
 function row(name: string, ratios: readonly number[]): string[] {
@@ -57,18 +41,17 @@ function row(name: string, ratios: readonly number[]): string[] {
 
 /** Each run has new processes, because two processes of the same code can differ by several percent. */
 async function run(hosts: Hosts, options: BenchOptions, first: Variables, second: Variables): Promise<Ratios> {
-  const result: Ratios = { throughput: [], latencyP50: [] };
+  const result: Ratios = { throughput: [] };
   for (let i = 0; i < (options.isQuick ? 1 : RUNS); i++) {
     const pair = await Promise.all([start(hosts, first), start(hosts, second)]);
     await warmUp(pair);
-    const rounds: { throughput: number; latencyP50: number }[] = [];
+    const ratios: number[] = [];
     for (let round = 0; round < ROUNDS; round++) {
       for (const side of (i + round) % 2 === 0 ? pair : pair.toReversed()) await measure(side);
-      rounds.push({ throughput: pair[0].rate / pair[1].rate, latencyP50: pair[0].p50 / pair[1].p50 });
+      ratios.push(pair[0].rate / pair[1].rate);
     }
     await Promise.all(pair.map(({ cluster }) => cluster.end()));
-    result.throughput.push(median(rounds.map(({ throughput }) => throughput)));
-    result.latencyP50.push(median(rounds.map(({ latencyP50 }) => latencyP50)));
+    result.throughput.push(median(ratios));
     options.progress(`run ${i + 1}: ${Math.round(pair[0].rate)} and ${Math.round(pair[1].rate)} events/s`);
   }
   return result;
@@ -77,11 +60,10 @@ async function run(hosts: Hosts, options: BenchOptions, first: Variables, second
 interface Side {
   readonly cluster: Cluster;
   rate: number;
-  p50: number;
 }
 
 async function start(hosts: Hosts, variables: Variables): Promise<Side> {
-  return { cluster: await Cluster.start('gwyh', LISTENERS, hosts, true, variables), rate: 0, p50: 0 };
+  return { cluster: await Cluster.start('gwyh', LISTENERS, hosts, true, variables), rate: 0 };
 }
 
 /** The sides take turns. V8 shrinks the heap of one that idles for some seconds, which then costs it a fifth of its rate. */
@@ -97,5 +79,4 @@ async function warmUp(sides: readonly Side[]): Promise<void> {
 
 async function measure(side: Side): Promise<void> {
   side.rate = (await side.cluster.emit(Math.ceil(side.rate * ROUND_SECONDS))).receivedPerSecond;
-  side.p50 = (await side.cluster.emit(UNLOADED_EVENTS, UNLOADED_PER_SECOND)).latencyMs.p50;
 }

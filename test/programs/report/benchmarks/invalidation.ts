@@ -20,8 +20,8 @@ import type { Section } from './section.js';
 export const invalidation: Section<InvalidationResult> = {
   name: 'invalidation',
   title: 'Cache invalidation',
-  // Each part may have been saved by itself.
-  countRuns: results => Math.max(results.flatMap(({ hitsUs }) => hitsUs).length, ...results.map(({ runs }) => runs)),
+  shows: ({ contenders }) => contenders.gwyh !== undefined,
+  countRuns: results => results.flatMap(({ contenders }) => contenders.gwyh!.runs).length,
   body(results) {
     const { contenders, bentocacheVersion, seconds, warmUpSeconds } = results[0]!;
     const redisVersion = (contenders.redis ?? contenders.bentocache)?.redisVersion;
@@ -40,12 +40,34 @@ taken within each run.`,
       `On a real network, an invalidation takes one hop, where a broker takes two. In the next table, Redis and each of ${DELAYED_REPLICAS}
 replicas have a namespace of their own. A router process between them holds every packet for at least ${DELAY_MS} ms.`,
       markdownTable(DELAYED_HEAD, delayedCells(results)),
+    ];
+  },
+};
+
+export const hits: Section<InvalidationResult> = {
+  name: 'invalidation',
+  title: 'Cache hits',
+  shows: ({ hitsUs }) => hitsUs.length > 0,
+  countRuns: results => results.flatMap(({ hitsUs }) => hitsUs).length,
+  body(results) {
+    return [
       `A hit is one awaited read of a small object with a TTL, among 1,000 entries. Each cache has a process of its own. They take
 turns, and a run gives the median of ${HIT_ROUNDS} rounds.`,
       markdownTable(HIT_HEAD, hitCells(results)),
       `The same reads in a Nest application, as elapsed time. cache-manager is \`get()\` of \`CacheModule\`, and Redis is on loopback.`,
       markdownTable(NEST_HIT_HEAD, nestHitCells(results)),
-      `The last table has the elapsed time of awaited calls on a lone instance, with keys from all over a full \`GwyhCache\`. At the end,
+    ];
+  },
+};
+
+export const sizes: Section<InvalidationResult> = {
+  name: 'invalidation',
+  title: 'A large cache',
+  shows: result => result.sizes?.[0] !== undefined,
+  countRuns: results => results.flatMap(result => result.sizes![0]!.runs).length,
+  body(results) {
+    return [
+      `The table has the elapsed time of awaited calls on a lone instance, with keys from all over a full \`GwyhCache\`. At the end,
 all entries expire at once, and the pause is the event loop's longest delay while they are released.`,
       markdownTable(SIZE_HEAD, sizeCells(results)),
     ];

@@ -1,15 +1,12 @@
-import { provenance, type SavedRuns } from '../saved-runs.js';
-import { paragraphs } from '../text.js';
+import { provenance, type SavedRun, type SavedRuns } from '../saved-runs.js';
+import { distinct, paragraphs } from '../text.js';
 import { bottleneck } from './bottleneck.js';
 import { events } from './events.js';
-import { eventFaults, requestFaults } from './faults.js';
+import { requestFaults } from './faults.js';
 import { fleet } from './fleet.js';
-import { invalidation } from './invalidation.js';
-import { keys } from './keys.js';
+import { hits, invalidation, sizes } from './invalidation.js';
 import { overload } from './overload.js';
-import { requests } from './requests.js';
 import type { Section } from './section.js';
-import { services } from './services.js';
 import { shop } from './shop.js';
 import { websockets } from './websockets.js';
 import { zones } from './zones.js';
@@ -18,11 +15,9 @@ const SECTIONS: readonly Section<unknown>[] = [
   shop,
   fleet,
   invalidation,
-  services,
+  hits,
+  sizes,
   events,
-  keys,
-  eventFaults,
-  requests,
   requestFaults,
   overload,
   websockets,
@@ -44,8 +39,15 @@ export function benchmarkSections(saved: SavedRuns, sections: readonly Section<u
   return sections.flatMap(({ name, title, shows, countRuns, body }) => {
     const runs = saved.read(name).filter(run => shows?.(run) ?? true);
     if (runs.length === 0) return [];
+    checkOneRelease(title, runs);
     const total = countRuns?.(runs) ?? runs.length;
     const count = total === 1 ? 'One run' : `${total} runs`;
     return [`## ${title}`, ...body(runs), `${count} of \`npm run bench -- ${name}\`. ${provenance(runs)}`];
   });
+}
+
+function checkOneRelease(title: string, runs: readonly SavedRun[]): void {
+  const releases = distinct(runs.map(({ environment }) => environment.library));
+  if (releases.length === 1) return;
+  throw new Error(`The section "${title}" would mix ${releases.join(' and ')}. Delete the older runs, or repeat them.`);
 }

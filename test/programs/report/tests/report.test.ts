@@ -24,12 +24,11 @@ function renderRuns(linesByName: Record<string, string[]>, pagePath = 'docs/perf
 
 const renderBare = (...lines: string[]) => renderRuns({ bare: lines }, 'docs/internals/figures.md');
 
-function servicesLine(...cpuMs: number[]): string {
-  const runs = cpuMs.map(ms => ({
-    gwyh: { cpuMs: ms, lost: 1, warnings: 0 },
-    nats: { cpuMs: 2, lost: 0, warnings: 0 },
-  }));
-  return JSON.stringify({ environment: {}, rows: [{ name: 'plain', title: 'Plain', runs }] });
+const outcomeOf = failed => ({ total: 100, failed, p99Ms: 1, ranTwice: 0 });
+
+function faultsLine(...failures: number[]): string {
+  const runs = failures.map(failed => ({ nats: outcomeOf(failed), gwyh: outcomeOf(1), idempotent: outcomeOf(0) }));
+  return JSON.stringify({ environment: {}, rows: [{ name: 'kill', title: 'Kill', runs }] });
 }
 
 function shopLine(version: string, ...cpuUs: number[]): string {
@@ -91,9 +90,9 @@ describe('the performance pages', () => {
   });
 
   it('join and count the runs of a benchmark that was saved in parts', () => {
-    const { page } = renderRuns({ services: [servicesLine(3, 9), servicesLine(4)] });
-    expect(page).toContain('| gwyh / NATS | 2 (1.5 to 4.5) |');
-    expect(page).toContain('3 runs of `npm run bench -- services`');
+    const { page } = renderRuns({ faults: [faultsLine(3, 9), faultsLine(4)] });
+    expect(page).toContain('| Kill | 100 | 4 (3 to 9) | 1 | 0 |');
+    expect(page).toContain('3 runs of `npm run bench -- faults`');
   });
 
   it('show the shop for each version of Node.js, and lead the README with the newest', () => {
@@ -119,14 +118,6 @@ describe('the performance pages', () => {
     );
   });
 
-  it('show only the faults that were measured', () => {
-    const outcome = { baselineP99Ms: 2, p99Ms: 5, lost: 0, longestEmitMs: 9 };
-    const eventRows = [{ name: 'link', title: 'Link', seconds: 10, runs: [{ gwyh: outcome, nats: outcome }] }];
-    const { page } = renderRuns({ faults: [JSON.stringify({ environment: {}, rows: [], eventRows })] });
-    expect(page).toContain('| Link | gwyh | 2 | 5 | 2.5 | 0 | 9 |');
-    expect(page).not.toContain('## Requests with a faulty replica');
-  });
-
   it('show and plot an overload once it is measured, with the runs that did not recover', () => {
     const runs = [2, undefined, 1].map(recoverySeconds => ({
       gwyh: { answersPerSecond: 75, recoverySeconds },
@@ -144,12 +135,14 @@ describe('the performance pages', () => {
     expect(renderRuns({}, plotPath).page).toBeUndefined();
   });
 
-  it('name every release and commit, and warn of quick runs', () => {
-    const { page } = renderBare(
-      bareRun({ gwyh: {} }),
-      bareRun({ gwyh: {} }, { library: 'nestjs-gwyh 0.7.0', commit: 'def5678', isQuick: true }),
-    );
-    expect(page).toMatch(/0\.6\.0 and nestjs-gwyh 0\.7\.0 \(commits abc1234 and def5678\) .* too noisy to cite/);
+  it('name every commit, and warn of quick runs', () => {
+    const { page } = renderBare(bareRun({ gwyh: {} }), bareRun({ gwyh: {} }, { commit: 'def5678', isQuick: true }));
+    expect(page).toMatch(/0\.6\.0 \(commits abc1234 and def5678\) .* too noisy to cite/);
+  });
+
+  it('reject a table that mixes releases', () => {
+    const runs = [bareRun({ gwyh: {} }), bareRun({ gwyh: {} }, { library: 'nestjs-gwyh 0.7.0' })];
+    expect(() => renderBare(...runs)).toThrow('"Without Nest" would mix nestjs-gwyh 0.6.0 and nestjs-gwyh 0.7.0');
   });
 
   it('reject a file with other output than runs', () => {
