@@ -106,7 +106,9 @@ export function decorateMethod(
 }
 
 function injectCache(prototype: object): void {
-  const isLate = (): boolean => isOptionsDependency(prototype.constructor) && optionsProviders.lookup !== undefined;
+  // The same class may also be in a testing module, where `useMocker()` supplies only what a class injects.
+  const isLate = (): boolean =>
+    isOptionsDependency(prototype.constructor) && optionsProviders.lookup?.mayDeadlock(GwyhCache) === true;
   // Nest reads these when it creates an instance: after any `withoutCache()` and `forRootAsync()`.
   const dependency = {
     get key(): symbol {

@@ -40,6 +40,10 @@ function moduleOf(moduleRef: ModuleRef): Module | undefined {
 export function findInjectable(moduleRef: ModuleRef, token: InjectionToken): object | 'pending' | undefined {
   const own = moduleOf(moduleRef);
   expectOfNest(own !== undefined, 'the ModuleRef of a module');
+  return findInModule(own, token);
+}
+
+export function findInModule(own: Module, token: InjectionToken): object | 'pending' | undefined {
   const visible = new Set([own, ...own.imports]);
   for (const module of visible) {
     const wrapper = module === own || module.exports.has(token) ? module.providers.get(token) : undefined;

@@ -12,6 +12,8 @@ export interface LateLookup {
   readonly token: unknown;
   /** Returns the singleton that the module could inject, `pending` until that exists, or undefined if it has none. */
   find(moduleRef: unknown, token: unknown): object | 'pending' | undefined;
+  /** Whether the provider may be waiting for the class whose properties Nest is reading, in that application. */
+  mayDeadlock(token: unknown): boolean;
 }
 
 export const optionsProviders: { lookup?: LateLookup } = {};

@@ -2,8 +2,9 @@ import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { forwardRef, Global, Inject, Injectable, Module, Scope } from '@nestjs/common';
+import { ModuleRef } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { GwyhCache, GwyhCached, GwyhCacheModule, GwyhInvalidates } from '../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { createTestCluster } from '../../../lib/testing/index.js';
@@ -149,4 +150,65 @@ it('forRootAsync() remembers a factory only while the application can use it', a
   expect(unused.map(factory => factory.deref())).toEqual([undefined, undefined]);
   const [app] = await start([gossip, GwyhCacheModule.forRoot()]);
   await expectCaching(app.get(Settings));
+});
+
+const useFactory = settings => settings.change().then(() => zoneOf(settings));
+const injecting = (token, providers) => ({ imports: [moduleOf(providers)], inject: [token], useFactory });
+const optionsClass = Settings =>
+  class extends Settings {
+    createGwyhOptions = () => useFactory(this);
+  };
+
+describe('a mock of GwyhCache reaches a cached service that some options inject', () => {
+  const mock = { wrap: async () => 'mocked', invalidate() {} };
+  const mocker = token => (token === GwyhCache ? mock : undefined);
+
+  it.each<[string, (Settings) => object]>([
+    ['inject', Settings => injecting(Settings, [Settings])],
+    ['a custom token', Settings => injecting('S', [{ provide: 'S', useClass: Settings }])],
+    [
+      'a transient provider',
+      () => injecting('S', [{ provide: 'S', useClass: defineSettings({ scope: Scope.TRANSIENT }) }]),
+    ],
+    ['useClass', Settings => ({ useClass: optionsClass(Settings) })],
+    [
+      'useExisting',
+      Settings => ({ imports: [moduleOf([{ provide: 'S', useClass: optionsClass(Settings) }])], useExisting: 'S' }),
+    ],
+  ])('from useMocker(), with %s', async (_name, optionsOf) => {
+    const imports = [GwyhModule.forRootAsync(optionsOf(defineSettings()))];
+    const cluster = await createTestCluster(1, () => Test.createTestingModule({ imports }).useMocker(mocker).compile());
+    onTestFinished(() => cluster.close());
+    expect(cluster.apps[0].get(GwyhNode).zone).toBe('mocked');
+  });
+
+  it.each([
+    ['a singleton', Scope.DEFAULT, []],
+    ['a request-scoped service', Scope.REQUEST, []],
+    ['a service beside a mock of ModuleRef', Scope.DEFAULT, [{ provide: ModuleRef, useValue: {} }]],
+  ])('in a unit test of %s, without those options', async (_name, scope, others) => {
+    const Settings = defineSettings({ scope });
+    const gossip = GwyhModule.forRootAsync(injecting(Settings, [Settings]));
+    // The options are forgotten once nothing refers to them.
+    onTestFinished(() => void gossip);
+    const module = await Test.createTestingModule({ providers: [Settings, ...others] })
+      .useMocker(mocker)
+      .compile();
+    expect(await (await module.resolve(Settings)).findZone()).toBe('mocked');
+  });
+});
+
+it('a service waits for the cache again if overrideProvider() has detached it from the options', async () => {
+  const Settings = defineSettings();
+  const shared = moduleOf([
+    Settings,
+    { provide: 'S', useExisting: Settings },
+    { provide: 'SEED', inject: [Settings], useFactory },
+  ]);
+  const gossip = GwyhModule.forRootAsync({ imports: [shared], inject: ['S'], useFactory: zoneOf });
+  const builder = Test.createTestingModule({ imports: [gossip, GwyhCacheModule.forRoot()] });
+  builder.overrideProvider('S').useValue({ findZone: async () => 'us' });
+  const cluster = await createTestCluster(1, () => builder.compile());
+  onTestFinished(() => cluster.close());
+  expect([cluster.apps[0].get(GwyhNode).zone, cluster.apps[0].get('SEED').zone]).toEqual(['us', 'eu']);
 });
