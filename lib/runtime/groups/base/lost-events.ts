@@ -11,18 +11,21 @@ const LOG_INTERVAL_MS = 10_000;
 const MAX_LINES = 32;
 
 const REASONS: Record<GwyhUndeliveredReason, string> = {
-  failed: "a handler failed. See the member's log.",
-  memberLost: 'the chosen member died, left or became unreachable before it confirmed them.',
+  failed: 'a handler failed. See the log of the instance that ran it.',
+  memberLost: 'the chosen member crashed, shut down or became unreachable before it acknowledged the events.',
   noMember:
-    'the group has no member left that takes them, or none has started in time. Start one, or raise "waitMs" (30 s by default) in ' +
-    '"expectedGroups". If the group was removed and is not an expected one, this warning ends by itself.',
-  timeout: 'the handlers have not finished in time. Check the members, or raise "timeoutMs".',
-  full: 'too many are unfinished. Await emit(), check the group\'s handlers, or raise "maxSendQueueBytes".',
-  dropped: 'the chosen member dropped them. See its log, and compare "maxMessageBytes".',
+    'the group has no member left that handles the pattern, or none started in time. Start a member, or raise "waitMs" ' +
+    '(30 s by default) in "expectedGroups". If you have removed the group and do not list it there, this warning stops by itself.',
+  timeout: 'the handlers have not finished in time. Check the instances that run them, or raise "timeoutMs".',
+  full: 'the send queue is full of unfinished events. Await emit(), check the group\'s handlers, or raise "maxSendQueueBytes".',
+  dropped:
+    'the chosen member dropped them. See its log for the cause, and use the same "maxMessageBytes" on all instances.',
   discarded:
-    'they were discarded before this node could reach the group. Await ready() before emitting, and check its members.',
-  unsupported: 'up to release 0.4.0, only queue groups get the events for one service. Upgrade the service.',
-  closed: 'this node closed before a member confirmed them. Start a member, or raise "closeTimeoutMs".',
+    'the events were discarded before this node discovered the group. Await ready() before emitting, and check that ' +
+    "the group's members are reachable.",
+  unsupported:
+    'the instance runs release 0.4.0 or earlier, which receives events for one service only in queue groups. Upgrade the service.',
+  closed: 'this node shut down before a member acknowledged the events. Start a member, or raise "closeTimeoutMs".',
 };
 
 /** An event that was given up for one group, replica or service. */
@@ -60,7 +63,7 @@ export function explainLoss({ reason, explanation, attempts = 0, error }: Loss):
   if (reason === 'failed') return `a handler failed, after ${made}. ${cause}`;
   // Slow handlers are not the cause, so the usual remedy would mislead.
   if (reason === 'timeout') return `"timeoutMs" ended after ${made} without success. ${cause}`;
-  return `${text} That was after ${made}. ${cause}`;
+  return `${text} Delivery stopped after ${made}. ${cause}`;
 }
 
 /** By reason, group and service. */
@@ -123,7 +126,7 @@ export class LostEvents {
         group === undefined ? `Service ${describeValue(service)}` : `Queue group ${describeValue(group)}${ofService}`;
       const isUncertain = loss.mayHaveRun || reason === 'memberLost' || (reason === 'closed' && !loss.explanation);
       const id = this.eventIdOf(loss);
-      const ofId = id === undefined ? '' : ` The ${count === 1 ? 'event' : 'first'} has the id ${id}.`;
+      const ofId = id === undefined ? '' : ` The ${count === 1 ? 'event' : 'first event'} has the id ${id}.`;
       this.parts.settings.logger.warn(
         'GWYH_GROUP_EVENTS_DROPPED',
         `${subject}: ${events} ${isUncertain ? 'may not have run' : 'did not run'}: ${explainLoss(loss)}${ofId}`,

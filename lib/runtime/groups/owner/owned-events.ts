@@ -244,7 +244,7 @@ export class OwnedEvents {
 function explainFull(line: KeyLine | undefined): string | undefined {
   if (line === undefined || line.blockedBytes === 0) return undefined;
   return (
-    `too many are unfinished, of which ${countBlocked(line) + 1} have the key ${describeValue(maskKey(line.current.key!))}. ` +
+    `the send queue is full of unfinished events, of which ${countBlocked(line) + 1} have the key ${describeValue(maskKey(line.current.key!))}. ` +
     'Check the handlers of that key, await emit(), or raise "maxSendQueueBytes".'
   );
 }
