@@ -89,6 +89,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     refuseWaitingRequests: doNothing,
     reportMissed: info => mock.reportMissed?.(info),
     onPartition: () => doNothing,
+    onLeave: listener => mock.on('left', ({ id }) => listener(id)),
     trackGaps: doNothing,
     setBeforeMessage: doNothing,
     whenInputHandled: doNothing,

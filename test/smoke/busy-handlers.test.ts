@@ -256,6 +256,39 @@ it.each(['events', 'broadcasts', 'messages of a channel'])("left comes after the
   expect(worker.started).toEqual([...upTo(50), 'left']);
 });
 
+it("a confirmed invalidation excuses a member that has left, although the member's events still wait", async () => {
+  const { cluster, worker, api } = await startPair(({ onEvent }) => onEvent('work', 20));
+  const [writer] = [worker, api].map(({ node }) => new GwyhCache(node));
+  await cluster.pass(1_000, 50);
+  for (const id of upTo(150)) void api.emit('work', id);
+  await cluster.pass(20);
+  const closing = api.node.close();
+  const errors = [];
+  for (const _ of upTo(200)) {
+    writer.invalidate('price', { confirm: true }).catch(error => errors.push(error.message));
+    await cluster.pass(5);
+  }
+  await cluster.outcome(closing);
+  await cluster.pass(6_000, 50);
+  expect(errors).toEqual([]);
+});
+
+it("new tags do not overtake a change of state that waits behind the member's events", async () => {
+  const { cluster, worker, api } = await startPair(({ onEvent }) => onEvent('work', 20));
+  const seen = [];
+  for (const event of ['up', 'tags']) worker.node.on(event, ({ tags }) => seen.push([event, tags.role]));
+  for (const id of upTo(100)) void api.emit('work', id);
+  await cluster.pass(100);
+  const { running } = worker.node;
+  running.memberChanged({ type: 'up', member: running.engine.member(api.node.id) });
+  api.node.setTags({ role: 'leader' });
+  await cluster.pass(3_000);
+  expect(seen).toEqual([
+    ['up', undefined],
+    ['tags', 'leader'],
+  ]);
+});
+
 it.each([
   { reason: 'lost', last: 'missed', times: 2 },
   { reason: 'delayed', last: 99, times: 1 },

@@ -1,3 +1,4 @@
+import { cacheInternalsOf } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
 
@@ -13,7 +14,7 @@ export class Departures {
   private readonly left = new Set<MemberId>();
 
   constructor(private readonly node: GwyhNode) {
-    node.on('left', ({ id }) => {
+    cacheInternalsOf(node).onLeave(id => {
       this.left.add(id);
       if (this.left.size > MAX_REMEMBERED) this.left.delete(this.left.values().next().value!);
     });

@@ -131,6 +131,8 @@ export interface CacheInternals extends SharedInternals {
    * ends. Returns a function that removes it.
    */
   onPartition(listener: (cause: string | undefined) => void): () => void;
+  /** Calls the listener as soon as a member has left, while `left` may still wait for that member's events. */
+  onLeave(listener: (id: NodeId) => void): () => void;
   /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined;
   /** Sets what runs before each event, request, reply and message of a channel, in the async context of its sender. */

@@ -181,6 +181,10 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.listeners.partition.add(listener);
   }
 
+  onLeave(listener: (id: NodeId) => void): () => void {
+    return this.#parts.listeners.leave.add(listener);
+  }
+
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined {
     return this.#parts.preambles.trackGaps(channelIdOf(channel), listener);
   }

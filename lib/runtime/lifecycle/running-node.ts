@@ -78,7 +78,9 @@ export class RunningNode {
       onLoss: loss => parts.onLoss?.(loss),
       tagsChanged: member => {
         if (this.connectivity.isTool(engine.member(member)!)) parts.joinState.visitorFound(member);
-        listeners.member('tags').emit(this.describe(engine.member(member)!));
+        const info = this.describe(engine.member(member)!);
+        // A change of state that still waits has the earlier tags.
+        parts.handlerScheduler.afterSender(member, () => listeners.member('tags').emit(info));
       },
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
@@ -337,6 +339,7 @@ export class RunningNode {
     this.connectivity.memberChanged(event);
     parts.zoneSpellings.note(event.member.zone);
     parts.joinState.update();
+    if (event.type === 'left') parts.listeners.leave.emit(event.member.id);
     if (parts.listeners.member(event.type).all.length === 0) return;
     const state = event.type === 'left' ? 'left' : event.member.state;
     const member = { ...this.describe(event.member), state };

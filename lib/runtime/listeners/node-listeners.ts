@@ -76,6 +76,8 @@ export class NodeListeners {
   readonly missed = new ListenerList<MissedInfo>(this.onError);
   readonly readiness = new ListenerList<boolean>(this.onError);
   readonly partition = new ListenerList<string | undefined>(this.onError);
+  /** Unlike the application's `left`, it does not wait for the member's events. */
+  readonly leave = new ListenerList<MemberInfo['id']>(this.onError);
   private readonly members = new Map<string, ListenerList<MemberInfo>>();
   private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
 
@@ -103,7 +105,7 @@ export class NodeListeners {
 
   clear(): void {
     const fixed = [this.broadcast, this.broadcastEvent, this.messageLost, this.missed, this.readiness, this.partition];
-    for (const list of [...fixed, ...this.members.values(), ...this.channels.values()]) list.all = [];
+    for (const list of [...fixed, this.leave, ...this.members.values(), ...this.channels.values()]) list.all = [];
   }
 
   failed(error: unknown): void {
