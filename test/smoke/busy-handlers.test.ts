@@ -214,6 +214,17 @@ it('a backlog of events is finished if the node is closed before its server', as
   expect(worker.started).toEqual(upTo(50));
 });
 
+it('a closed node starts no events that concurrency has held back', async () => {
+  const { cluster, worker, api } = await startPair(({ server, computeFor }) =>
+    server.addHandler('work', id => [computeFor(0)(id), cluster.sleep(1_000)][1], true, { concurrency: 1 }),
+  );
+  for (const id of upTo(5)) void api.emit('work', id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.node.close());
+  await cluster.pass(3_000, 50);
+  expect(worker.started).toEqual([0]);
+});
+
 it('a stop does not wait for a backlog that concurrency holds back too', async () => {
   const { cluster, worker, api } = await startPair(({ server, computeFor }) =>
     server.addHandler('work', id => [computeFor(40)(id), cluster.sleep(200)][1], true, { concurrency: 10 }),
@@ -227,7 +238,7 @@ it('a stop does not wait for a backlog that concurrency holds back too', async (
 it("a stop waits for a handler without a limit, although its events are behind a limited one's", async () => {
   const { cluster, worker, api } = await startPair(({ server, onEvent }) => {
     onEvent('work', 40);
-    server.addHandler('query', () => cluster.sleep(3_000), true, { concurrency: 100 });
+    server.addHandler('query', () => cluster.sleep(3_000), true, { concurrency: 10 });
   });
   for (const id of upTo(50)) for (const pattern of ['query', 'work']) void api.emit(pattern, id);
   await cluster.pass(100);
@@ -237,8 +248,12 @@ it("a stop waits for a handler without a limit, although its events are behind a
 
 it('a stop waits for a backlog that stays below its concurrency', async () => {
   const { cluster, worker, api } = await startPair(({ server, computeFor }) =>
-    server.addHandler('work', id => [computeFor(40)(id), cluster.sleep(200)][1], true, { concurrency: 100 }),
+    server.addHandler('work', id => [computeFor(40)(id), cluster.sleep(200)][1], true, { concurrency: 60 }),
   );
+  // A backlog that has ended does not count.
+  for (const id of upTo(30)) void api.emit('work', id);
+  await cluster.pass(2_000, 50);
+  worker.started.length = 0;
   for (const id of upTo(50)) void api.emit('work', id);
   await cluster.pass(100);
   await cluster.outcome(worker.server.drain());
@@ -254,6 +269,21 @@ it.each(['events', 'broadcasts', 'messages of a channel'])("left comes after the
   await cluster.outcome(api.node.close());
   await cluster.pass(2_000);
   expect(worker.started).toEqual([...upTo(50), 'left']);
+});
+
+it("left waits for the member's events and channel messages, but not for another sender's", async () => {
+  const ways = [WAYS.events, WAYS['messages of a channel']];
+  const { cluster, start, worker, api } = await startPair(each => ways.forEach(([handle]) => handle(each)));
+  const other = await start('other');
+  await cluster.pass(3_000, 50);
+  worker.node.on('left', () => worker.started.push('left'));
+  for (const id of upTo(40)) void ways[id < 10 ? 0 : 1][1](api, id);
+  for (const _ of upTo(100)) void other.emit('work', 'other');
+  await cluster.pass(20);
+  await cluster.outcome(api.node.close());
+  await cluster.pass(3_500, 50);
+  const own = worker.started.filter(data => data !== 'other');
+  expect([own.indexOf('left'), worker.started.at(-1)]).toEqual([40, 'other']);
 });
 
 it("a confirmed invalidation excuses a member that has left, although the member's events still wait", async () => {
