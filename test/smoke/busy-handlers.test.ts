@@ -324,6 +324,9 @@ it.each([
   { reason: 'delayed', last: 99, times: 1 },
 ])('missed is repeated after the events from before a gap, without a second flush: %j', async row => {
   const { cluster, worker, api } = await startPair(({ onEvent }) => onEvent('work', 20));
+  // An earlier loss has no bearing on the next.
+  worker.node.parts.missed.add({ reason: 'lost' }, undefined);
+  await cluster.pass(1_500, 50);
   const flushes = [];
   worker.node.on('missed', () => worker.started.push('missed'));
   worker.node.channel('cache', { onMissed: info => flushes.push(info) });
