@@ -260,16 +260,19 @@ it('a stop waits for a backlog that stays below its concurrency', async () => {
   expect(worker.started).toEqual(upTo(50));
 });
 
-it.each(['events', 'broadcasts', 'messages of a channel'])("left comes after the member's %s", async way => {
-  const [handle, send] = WAYS[way];
-  const { cluster, worker, api } = await startPair(handle);
-  worker.node.on('left', () => worker.started.push('left'));
-  for (const id of upTo(50)) void send(api, id);
-  await cluster.pass(20);
-  await cluster.outcome(api.node.close());
-  await cluster.pass(2_000);
-  expect(worker.started).toEqual([...upTo(50), 'left']);
-});
+it.each(['events', 'broadcasts', 'messages of a channel', 'one-way messages'])(
+  "left comes after the member's %s",
+  async way => {
+    const [handle, send] = WAYS[way];
+    const { cluster, worker, api } = await startPair(handle);
+    worker.node.on('left', () => worker.started.push('left'));
+    for (const id of upTo(50)) void send(api, id);
+    await cluster.pass(20);
+    await cluster.outcome(api.node.close());
+    await cluster.pass(2_000);
+    expect(worker.started).toEqual([...upTo(50), 'left']);
+  },
+);
 
 it("left waits for the member's events and channel messages, but not for another sender's", async () => {
   const ways = [WAYS.events, WAYS['messages of a channel']];

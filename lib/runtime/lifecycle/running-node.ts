@@ -80,7 +80,7 @@ export class RunningNode {
         if (this.connectivity.isTool(engine.member(member)!)) parts.joinState.visitorFound(member);
         const info = this.describe(engine.member(member)!);
         // A change of state that still waits has the earlier tags.
-        parts.handlerScheduler.afterSender(member, () => listeners.member('tags').emit(info));
+        this.afterMessagesOf(member, () => listeners.member('tags').emit(info));
       },
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
@@ -344,6 +344,13 @@ export class RunningNode {
     const state = event.type === 'left' ? 'left' : event.member.state;
     const member = { ...this.describe(event.member), state };
     // Otherwise an earlier message could bring a departed member back into the application's state.
-    parts.handlerScheduler.afterSender(member.id, () => parts.listeners.member(event.type).emit(member));
+    this.afterMessagesOf(member.id, () => parts.listeners.member(event.type).emit(member));
+  }
+
+  /** Calls back once the member's messages that wait for the event loop have started. */
+  private afterMessagesOf(member: NodeId, callback: () => void): void {
+    const { handlerScheduler } = this.parts;
+    // Messages that are deferred reach their queues in the first step.
+    handlerScheduler.afterSender(member, () => this.messaging.afterOneWayMessages(callback));
   }
 }

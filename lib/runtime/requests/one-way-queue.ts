@@ -6,10 +6,17 @@ import type { ServedRequest } from './served-request.js';
 /** Their senders have no backpressure but this node's acks. So beyond this size, handlers block instead of losing messages. */
 const MAX_BYTES = 16 * 1024 * 1024;
 
+interface WaitingMessage {
+  readonly message: ServedRequest;
+  readonly since: number;
+  /** Called once the message has started. */
+  followers?: (() => void)[];
+}
+
 /** The one-way messages that wait for the event loop, in order of arrival. */
 export class OneWayQueue implements ReadyQueue {
   debtMs = 0;
-  private readonly waiting = new Fifo<{ readonly message: ServedRequest; readonly since: number }>();
+  private readonly waiting = new Fifo<WaitingMessage>();
   private bytes = 0;
 
   constructor(
@@ -34,11 +41,20 @@ export class OneWayQueue implements ReadyQueue {
     while (this.bytes > MAX_BYTES) this.startNext();
   }
 
+  /** Calls back after the messages that now wait, or at once if there are none. */
+  afterWaiting(callback: () => void): void {
+    const last = this.waiting.peekLast();
+    if (last === undefined) return callback();
+    last.followers ??= [];
+    last.followers.push(callback);
+  }
+
   startNext(): boolean {
-    const message = this.waiting.shift()?.message;
-    if (message === undefined) return false;
-    this.bytes -= bytesOf(message);
-    this.run(message);
+    const next = this.waiting.shift();
+    if (next === undefined) return false;
+    this.bytes -= bytesOf(next.message);
+    this.run(next.message);
+    for (const follower of next.followers ?? []) follower();
     return this.waiting.length > 0;
   }
 

@@ -45,7 +45,7 @@ export class RequestServer implements ReplySink {
   size = 0;
   readonly replies: ReplyQueue;
   readonly waiting: WaitingRequests;
-  private readonly oneWay: OneWayQueue;
+  readonly oneWay: OneWayQueue;
   private readonly budget: MemoryBudget;
   private readonly callers = new Map<NodeId, Caller>();
   private lastName: HandlerName | undefined;
