@@ -11,7 +11,8 @@ export type Verdict = 'fine' | 'suspected' | 'confirmed';
 
 /** The geometric mean, so that one extreme seed does not decide. It is shifted by one, because figures can be zero. */
 export function averageOf(runs: readonly Figures[], column: Column): number | undefined {
-  return runs[0]![column] === undefined ? undefined : Math.expm1(meanOf(runs.map(run => Math.log1p(run[column]!))));
+  if (runs.some(run => run[column] === undefined)) return undefined;
+  return Math.expm1(meanOf(runs.map(run => Math.log1p(run[column]!))));
 }
 
 /** Whether the average is worse than the column allows. Both sides have the runs of the same seeds. */

@@ -4,6 +4,7 @@ import { Dice } from '../compare/generated/dice.js';
 import { drawPlan } from '../compare/generated/draw-plan.js';
 import { hasHealthyNetwork } from '../compare/generated/plan.js';
 import { lastReleases } from '../compare/releases.js';
+import { averageOf } from '../compare/verdict.js';
 
 const PLANS = Array.from({ length: 200 }, (_, i) => drawPlan(i + 1));
 
@@ -138,6 +139,10 @@ describe('examine()', () => {
     const finding = await examine([sides[0]], sides[1], [{ releases: ['old'], ratios: { [column]: 7 } }]);
     expect(finding.outcome).toBe('worse');
     expect(await findingTable(finding, sides)).toContain('FORBIDDEN');
+  });
+
+  it('has no average of a delay that a later seed lacks', () => {
+    expect(averageOf([{ p99Ms: 100 }, {}], 'p99Ms')).toBeUndefined();
   });
 
   it('prints the figures of every release', async () => {

@@ -98,15 +98,17 @@ export class Messages {
     const slow = this.slow.figures(undelivered);
     const jobs = this.jobs.figures(this.cluster.total('groupEventsLost'));
     return {
-      ...prompt,
       ...this.receivers.figures(),
       failedEmits: this.failedEmits,
       lost: prompt.lost + slow.lost + jobs.lost,
       lostSilently: prompt.lostSilently + slow.lostSilently + jobs.lostSilently,
       silentlyLate: this.silentlyLate,
       emitMs: this.waitedMs / Math.max(1, this.emits),
-      ...(this.plan.handlers.slowListeners > 0 && { slowP99Ms: slow.p99Ms }),
-      ...(this.plan.calls.kinds.includes('group') && { jobP99Ms: jobs.p99Ms, finishedJobs: this.jobs.count }),
+      ...(this.plan.calls.kinds.includes('group') && { finishedJobs: this.jobs.count }),
+      // Without a delivery, the delay is unknown rather than zero.
+      ...(this.prompt.count > 0 && { p50Ms: prompt.p50Ms, p99Ms: prompt.p99Ms }),
+      ...(this.slow.count > 0 && { slowP99Ms: slow.p99Ms }),
+      ...(this.jobs.count > 0 && { jobP99Ms: jobs.p99Ms }),
     };
   }
 
