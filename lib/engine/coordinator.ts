@@ -197,7 +197,7 @@ export class Coordinator {
   }
 
   private readinessChanged(now: number): void {
-    this.context.events.push({ type: this.readiness.isReady ? 'ready' : 'unready' });
+    this.context.events.push({ type: this.readiness.isReady ? 'ready' : 'unready', at: now });
     if (!this.readiness.isReady) return;
     this.dissemination.joined(now);
     this.reconciliation.joined(now);

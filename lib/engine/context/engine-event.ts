@@ -24,8 +24,8 @@ type PlainEvent =
   | { type: 'progress'; progress: Progress }
   /** An origin has stopped waiting for this node. Repeated while that lasts. */
   | { type: 'left_behind'; origin: NodeId }
-  /** The node gained its first feed and subscriber, or lost the last. */
-  | { type: 'ready' | 'unready' }
+  /** The node gained its first feed and subscriber at this time, or lost the last. */
+  | { type: 'ready' | 'unready'; at: number }
   /** No live member is known at a seed's address, so its name may need resolving again. */
   | { type: 'seed_vacant' }
   /** A member has not answered for seconds, while this node keeps waiting for the CPU. Repeated while that lasts. */

@@ -180,9 +180,9 @@ export class Delivery {
     this.giveUpEvents();
   }
 
-  ready(now: number): void {
-    this.parts.interest.announce(now);
-    this.groups.profilesAtJoin.ready(now);
+  ready(readyAt: number): void {
+    this.parts.interest.announce(readyAt);
+    this.groups.profilesAtJoin.ready(this.parts.scheduler.now());
   }
 
   memberChanged(event: MemberEvent): void {

@@ -306,7 +306,7 @@ export class RunningNode {
         parts.joinState.readinessChanged(false);
         return parts.listeners.readiness.emit(false);
       case 'ready':
-        this.messaging.ready();
+        this.messaging.ready(event.at);
         this.connectivity.ready();
         this.messaging.events.emitter.lone.discard();
         parts.undelivered.reportPending();

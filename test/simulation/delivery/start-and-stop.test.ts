@@ -97,3 +97,23 @@ describe('close()', () => {
     expect(sender.warnings).toEqual([expect.stringMatching(/^4 events were not delivered/)]);
   });
 });
+
+it.each([5, 100])('a newcomer gets an event from the %i ms between isReady and the end of that turn', async turnMs => {
+  const deployment = createDeployment(1);
+  const [emitter] = await startInstances(deployment, 2);
+  await deployment.pass(10_000);
+  // An emitter's first event would be gossiped.
+  emitEvents(deployment, emitter);
+  await deployment.pass(10_000);
+  const newcomer = await deployment.start();
+  const { network, node } = newcomer;
+  const { endOfTurn } = network;
+  network.endOfTurn = callback => network.schedule(network.now() + turnMs, callback);
+  for (let ms = 0; ms < 10_000 && !node.isReady; ms++) await deployment.network.run(1);
+  network.endOfTurn = endOfTurn;
+  expect([node.isReady, newcomer.joinedAt]).toEqual([true, Infinity]);
+
+  emitEvents(deployment, emitter);
+  await deployment.pass(20_000);
+  expect([[...newcomer.handledAt.keys()], newcomer.missed]).toEqual([[1], []]);
+});

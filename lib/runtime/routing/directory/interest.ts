@@ -118,9 +118,9 @@ export class OwnInterest {
   }
 
   /** Call when the node is ready. */
-  announce(now: number): void {
+  announce(readyAt: number): void {
     if (this.isAnnounced) return;
-    this.joinedAt = now;
+    this.joinedAt = readyAt;
     this.onChange();
   }
 

@@ -19,7 +19,7 @@ import { udpNetwork } from '../../../../../lib/runtime/network/udp-network.js';
 import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
 
 const SOMEWHERE = { address: '10.0.0.1', port: 1 };
-const READY: EngineEvent = { type: 'ready' };
+const READY: EngineEvent = { type: 'ready', at: 0 };
 
 /** A scripted engine that records its calls. */
 class FakeEngine {
