@@ -71,7 +71,7 @@ it('promtool accepts the metrics, which include all that the alerts use', async 
 });
 
 it('promtool accepts the alerts, and each fires when it should', async () => {
-  expect(await run('promtool check rules alerts.yaml')).toContain('16 rules found');
+  expect(await run('promtool check rules alerts.yaml')).toContain('17 rules found');
   expect(await run(`promtool test rules '${import.meta.dirname}/alerts.test.yaml'`)).toContain('SUCCESS');
 });
 
