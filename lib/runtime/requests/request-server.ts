@@ -263,6 +263,11 @@ export class RequestServer implements ReplySink {
   }
 
   private run(request: ServedRequest): void {
+    // Handlers that started while this request waited may have used up the memory, since decoded data is larger.
+    if (!this.budget.admits(request.registration, 1 - request.heldBytes)) {
+      this.counters.requestsRefused++;
+      return request.cancel(Kind.busy);
+    }
     const { meter } = request.registration;
     request.hasStarted = true;
     this.counters.requestsServed++;
