@@ -108,7 +108,8 @@ export class GwyhNode {
       send: (payload, zones, isForced) =>
         this.running?.messaging.events.gossip.broadcast(payload, zones, isForced) ?? 'queue_full',
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
-      handlersBehind: (origin, lane) => this[INTERNALS].handlersBehind(origin, lane),
+      isClosed: () => this.isClosed,
+      handlersBehind: (origin, lane) => this.running?.handlersBehind(origin, lane),
       reportMissed: (info, lane) => this[INTERNALS].reportMissed(info, lane),
       handlersChanged: () => this.running?.messaging.handlersChanged(),
       neededRepeat: (channelId, member) => this.running?.messaging.repeatNeeds.of(channelId, member) ?? 'all',

@@ -62,7 +62,7 @@ export { ACCEPTED } from './messaging/pump/broadcast-queue.js';
 export { compilePattern, hasWildcards } from './messaging/wildcards.js';
 export type { GapListener } from './preambles/gaps.js';
 export type { GapTracking } from './preambles/preambles.js';
-export type { Patterns } from './routing/directory/interest.js';
+export { APPLICATION_LANE, type Patterns } from './routing/directory/interest.js';
 
 // Queue groups and services
 export {
@@ -91,7 +91,7 @@ export { replyJson, requestJson } from './requests/status/json-requests.js';
 
 // Running handlers
 export { runInCleanContext } from './base/async-context.js';
-export { type BacklogHost, HandlerBacklog } from './handlers/backlog/handler-backlog.js';
+export type { HandlerBacklog } from './handlers/backlog/handler-backlog.js';
 export type { HandlerQueue } from './handlers/backlog/handler-queue.js';
 export { InFlight } from './handlers/backlog/in-flight.js';
 export type { TimeSlice } from './handlers/scheduling/time-slice.js';

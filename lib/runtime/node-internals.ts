@@ -1,4 +1,5 @@
 import { identityOf } from './base/identity.js';
+import { Backlogs } from './handlers/backlog/backlogs.js';
 import { HandlerScheduler } from './handlers/scheduling/handler-scheduler.js';
 import { ListenerList } from './listeners/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
@@ -15,7 +16,9 @@ import { Meters } from './monitoring/statistics/meters.js';
 import { Log } from './base/log.js';
 import type { GwyhLogger } from './base/logger.js';
 
-type Mock = Pick<GwyhNode, 'broadcast' | 'serve' | 'isReady' | 'members' | 'on' | 'logger'>;
+type Mock = Pick<GwyhNode, 'broadcast' | 'serve' | 'isReady' | 'members' | 'on' | 'logger' | 'clock' | 'isClosed'> & {
+  handlersBehind?(origin: string): void;
+};
 
 const standIns = new WeakMap<object, NodeInternals>();
 
@@ -52,13 +55,24 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     error: message => mock.logger.error(message),
   };
   const logger = new Log(target, []);
+  // On a clock that stands still, no handler ever waits.
+  const handlerScheduler = new HandlerScheduler({ now: () => 0, endOfTurn: doNothing });
   return {
     kind: 'stand-in',
     logger,
     meters: new Meters(performance),
     diagnostics: { publish: doNothing },
-    // On a clock that stands still, no handler ever waits.
-    handlerScheduler: new HandlerScheduler({ now: () => 0, endOfTurn: doNothing }),
+    handlerScheduler,
+    backlogs: new Backlogs({
+      // Only a mock whose events wait needs a clock.
+      get clock() {
+        return mock.clock;
+      },
+      scheduler: handlerScheduler,
+      isClosed: () => mock.isClosed,
+      handlersBehind: origin => mock.handlersBehind?.(origin),
+      reportMissed: info => mock.reportMissed?.(info),
+    }),
     labels: { labelOf: id => id },
     // Only a mock under a cache needs to have members and events.
     get joinState() {
@@ -83,9 +97,8 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     joinGroups: (patterns, listener) => mock.joinGroups?.(patterns, listener) ?? doNothing,
     listenAsService: doNothing,
     serveReserved: (name, handler, options) => mock.serve?.(name, handler, options) ?? doNothing,
-    setHandlerLoad: doNothing,
-    handlersBehind: origin => mock.handlersBehind?.(origin),
     awaitLoopBacklog: doNothing,
+    drainLoopBacklog: doNothing,
     refuseWaitingRequests: doNothing,
     reportMissed: info => mock.reportMissed?.(info),
     onPartition: () => doNothing,

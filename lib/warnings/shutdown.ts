@@ -13,6 +13,12 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
       'continues without them.',
     remedy: 'Raise `gracePeriodMs`, or make them finish sooner.',
   },
+  GWYH_SHUTDOWN_BACKLOG_DROPPED: {
+    cause:
+      'Handlers that keep the CPU busy did not finish their backlog within half of the grace period. The remaining ' +
+      'events or one-way messages were dropped, so that the shutdown hooks run before the process is killed.',
+    remedy: 'Raise `gracePeriodMs`, and give the process that much time to stop.',
+  },
   GWYH_SHUTDOWN_HANDOVER_PENDING: {
     cause:
       'The instance is shutting down with unfinished queue group events that it emitted, and no other instance has ' +

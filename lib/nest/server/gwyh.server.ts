@@ -232,7 +232,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       this.requestHandlers.drain(this.gracePeriodMs),
       this.events.groups.drain(this.gracePeriodMs),
       // The events that have arrived should still find the application's connections open.
-      transportInternalsOf(this.node).awaitLoopBacklog(),
+      transportInternalsOf(this.node).drainLoopBacklog(this.gracePeriodMs),
     ]);
   }
 
@@ -291,7 +291,10 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     for (const [code, message] of this[WARNINGS].messages(this[DEFAULT_RETRIES])) this[LOG].warn(code, message);
     try {
       this.events.start();
+      const held = transportInternalsOf(this.node).awaitLoopBacklog();
       await this.node.start();
+      // The HTTP server opens next, and should find the events from the startup applied.
+      if (held !== undefined) await held;
       // oxlint-disable-next-line no-underscore-dangle -- the name is Nest's
       this.endStatus = followStatus(this.node, this._status$);
     } catch (error) {
@@ -314,8 +317,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.events.stopIntake();
     this.endStatus?.();
     this.endStatus = undefined;
-    const backlog = transportInternalsOf(this.node).awaitLoopBacklog();
-    if (backlog !== undefined) await backlog;
+    const backlog = transportInternalsOf(this.node).drainLoopBacklog(this.gracePeriodMs);
+    if (backlog !== undefined && !(await backlog)) this.events.abandonBacklog();
     this.beginGracePeriod();
     const running = await this.events.finish(this.graceEndsAt!);
     this.graceEndsAt = undefined;

@@ -24,6 +24,11 @@ export function isReservedNamespace(namespace: unknown): boolean {
   return namespace === NEST_NAMESPACE || (typeof namespace === 'string' && /^gwyh(?!:)/.test(namespace));
 }
 
+/** False for this library's own requests, such as a confirmed invalidation. They never wait for other messages. */
+export function isApplicationNamespace(namespace: string): boolean {
+  return namespace === NEST_NAMESPACE || !isReservedNamespace(namespace);
+}
+
 /** A member advertises this name in `STATUS_NAMESPACE` until its application is initialised. Callers prefer the others. */
 export const STARTING_NAME = 'starting';
 

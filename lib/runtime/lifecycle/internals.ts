@@ -1,5 +1,6 @@
-import type { BroadcastEvent, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
+import type { BroadcastEvent, MissedInfo, NodeId } from '../../engine/index.js';
 import type { Expectation } from '../config/expected-groups.js';
+import type { Backlogs } from '../handlers/backlog/backlogs.js';
 import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
 import type { Loss } from '../groups/base/lost-events.js';
 import type { ServiceTarget } from '../groups/services/service-emitter.js';
@@ -68,6 +69,7 @@ interface EmitterInternals {
 /** What the Nest layer uses to run handlers. */
 interface ListenerInternals {
   readonly handlerScheduler: HandlerScheduler;
+  readonly backlogs: Backlogs;
   readonly labels: Pick<MemberLabels, 'labelOf'>;
 
   /** Like `onBroadcast()`, but allocates no payload view. The bytes are valid until the listener returns. */
@@ -81,12 +83,10 @@ interface ListenerInternals {
   joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void;
   /** See `OwnGroups.listen()`. */
   listenAsService(listener: GroupListener, patterns?: Patterns): void;
-  /** Lets the node follow the backlog of a layer above it. */
-  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
-  /** Tells an origin to slow down, because its events wait in that backlog. */
-  handlersBehind(origin: NodeId, lane?: string): void;
   /** See `Messaging.awaitLoopBacklog()`. */
   awaitLoopBacklog(): Promise<void> | undefined;
+  /** See `Messaging.drainLoopBacklog()`. */
+  drainLoopBacklog(gracePeriodMs: number): Promise<boolean> | undefined;
   /** Returns the requests whose handlers have not started to their callers. */
   refuseWaitingRequests(): void;
   /** Raises `missed` for events that the node received, but that a layer above it dropped. */

@@ -30,7 +30,7 @@ export function makeEngine(parts: NodeParts, keyring: Keyring, socket: DatagramS
       isOrdered: settings.ordered,
       isChannelOpen: zone => zone === NOTICE_ZONE || listeners.isChannelOpen(zone),
       isChannelOrdered: zone => zone === NOTICE_ZONE || channels.isOrdered(zone),
-      handlerLoad: origin => parts.handlerLoad(origin),
+      handlerLoad: origin => parts.backlogs.loadOf(origin),
       onTransition: transition => parts.diagnostics.publish(transition),
       random: network.random,
       wallClock: () => network.wallClock(),

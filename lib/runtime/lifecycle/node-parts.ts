@@ -1,9 +1,9 @@
-import { type HandlerLoad, markInterest, type MissedInfo, type NodeId, randomNodeId } from '../../engine/index.js';
+import { markInterest, type MissedInfo, type NodeId, randomNodeId } from '../../engine/index.js';
 import { BroadcastQueue, type Send } from '../messaging/pump/broadcast-queue.js';
 import { BackpressureWarnings } from '../monitoring/warnings/backpressure-warnings.js';
-import { combineLoads, ListenerBacklogs } from '../handlers/backlog/listener-backlogs.js';
+import { Backlogs } from '../handlers/backlog/backlogs.js';
+import { ListenerBacklogs } from '../handlers/backlog/listener-backlogs.js';
 import { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
-import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { Loss } from '../groups/base/lost-events.js';
 import { Preambles } from '../preambles/preambles.js';
 import type { Repeat } from '../preambles/sent-messages.js';
@@ -31,6 +31,7 @@ interface PartsHost extends LabelSource, JoinHost {
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   handlersChanged(): void;
   handlersBehind(origin: NodeId, lane: string): void;
+  isClosed(): boolean;
   reportMissed(info: MissedInfo, lane: string): void;
   neededRepeat(channelId: string, member: NodeId | undefined): Repeat;
 }
@@ -53,13 +54,12 @@ export class NodeParts {
   readonly channels: Channels;
   readonly handlers: OwnHandlers;
   readonly handlerScheduler: HandlerScheduler;
+  readonly backlogs: Backlogs;
   readonly listenerBacklogs: ListenerBacklogs;
   readonly queries: QueryParser;
   readonly zoneSpellings: ZoneSpellings;
   /** The groups that clients have expected before the node started. */
   readonly expectations: Expectation[] = [];
-  /** Reads the backlog of a layer above the node. */
-  serverLoad: ((origin: NodeId) => HandlerLoad) | undefined;
   /** Gets the events that were given up for a group or service. Must neither throw nor emit. */
   onLoss: ((loss: Loss) => void) | undefined;
   /** The event that is passing through an overridden `broadcast()`, which may not hand further arguments on. */
@@ -77,12 +77,8 @@ export class NodeParts {
     this.labels = new MemberLabels(settings, host);
     this.listeners = new NodeListeners(logger);
     this.joinState = new JoinState(host, this.listeners.createList<JoinStage, JoinStage>());
-    this.missed = new MissedNotifier(
-      network,
-      this.labels,
-      info => this.listeners.missed.emit(info),
-      callback => this.handlerScheduler.afterWaiting(callback, ''),
-    );
+    this.handlerScheduler = new HandlerScheduler(network);
+    this.missed = new MissedNotifier(network, this.labels, this.listeners, this.handlerScheduler);
     this.undelivered = new UndeliveredWarnings(logger);
     this.unhandled = new UnhandledEvents(network, logger, this.meters);
     this.backpressure = new BackpressureWarnings(network, logger);
@@ -93,37 +89,34 @@ export class NodeParts {
       callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
     );
     this.preambles = new Preambles(settings, this.listeners, this.missed, this.joinState, host.neededRepeat);
-    this.handlerScheduler = new HandlerScheduler(network);
     this.channels = new Channels(
       settings.ordered,
       this.preambles,
       this.listeners,
       this.missed,
       this.meters,
-      this.handlerScheduler,
       host.broadcastOnChannel,
       (channelId, listener) => this.handlers.interest.set(channelId, listener),
     );
-    this.listenerBacklogs = new ListenerBacklogs({
+    this.backlogs = new Backlogs({
       clock: network,
       scheduler: this.handlerScheduler,
+      isClosed: host.isClosed,
+      handlersBehind: host.handlersBehind,
+      reportMissed: host.reportMissed,
+    });
+    this.listenerBacklogs = new ListenerBacklogs({
+      scheduler: this.handlerScheduler,
+      backlogs: this.backlogs,
       listeners: this.listeners,
       channels: this.channels,
       logger,
-      handlersBehind: host.handlersBehind,
-      reportMissed: host.reportMissed,
     });
     const name = { service: this.instance.service, host: this.instance.host };
     this.handlers = new OwnHandlers(name, settings, this.meters, host.handlersChanged);
     this.queries = new QueryParser(settings);
     this.zoneSpellings = new ZoneSpellings(logger);
     this.zoneSpellings.note(settings.zone);
-  }
-
-  /** How far the handlers and listeners of a lane are behind with an origin's events. */
-  handlerLoad(origin: NodeId, lane = APPLICATION_LANE): HandlerLoad | undefined {
-    const ofServer = lane === APPLICATION_LANE ? this.serverLoad?.(origin) : undefined;
-    return combineLoads(ofServer, this.listenerBacklogs.loadOf(origin, lane));
   }
 
   /** @param direct the events that wait for single listeners. */

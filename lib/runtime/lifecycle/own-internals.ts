@@ -1,4 +1,4 @@
-import type { BroadcastEvent, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
+import type { BroadcastEvent, MissedInfo, NodeId } from '../../engine/index.js';
 import { ownApplication } from '../config/application.js';
 import type { Expectation } from '../config/expected-groups.js';
 import { parseZones } from '../config/zones.js';
@@ -58,6 +58,10 @@ export class OwnInternals implements NodeInternals {
 
   get handlerScheduler(): NodeInternals['handlerScheduler'] {
     return this.#parts.handlerScheduler;
+  }
+
+  get backlogs(): NodeInternals['backlogs'] {
+    return this.#parts.backlogs;
   }
 
   get joinState(): NodeInternals['joinState'] {
@@ -151,20 +155,12 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.handlers.add(name, handler, options);
   }
 
-  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void {
-    this.#parts.serverLoad = read;
-  }
-
-  handlersBehind(origin: NodeId, lane = APPLICATION_LANE): void {
-    const running = this.#host.running();
-    if (running === undefined || origin === this.#parts.id) return;
-    if (lane === APPLICATION_LANE) running.engine.handlersBehind(this.#parts.settings.network.now(), origin);
-    running.messaging.events.receiver.handlersBehind(origin, lane);
-    running.pump.drainAfterSend();
-  }
-
   awaitLoopBacklog(): Promise<void> | undefined {
     return this.#host.started()?.messaging.awaitLoopBacklog();
+  }
+
+  drainLoopBacklog(gracePeriodMs: number): Promise<boolean> | undefined {
+    return this.#host.started()?.messaging.drainLoopBacklog(gracePeriodMs);
   }
 
   refuseWaitingRequests(): void {

@@ -80,14 +80,14 @@ export class RunningNode {
         if (this.connectivity.isTool(engine.member(member)!)) parts.joinState.visitorFound(member);
         const info = this.describe(engine.member(member)!);
         // A change of state that still waits has the earlier tags.
-        this.afterMessagesOf(member, () => listeners.member('tags').emit(info));
+        parts.handlerScheduler.afterSender(member, () => listeners.member('tags').emit(info));
       },
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
       interest: parts.handlers.interest,
       messageLost: message => listeners.messageLost.emit(message),
       leftBehind: this.leftBehind,
-      handlerLoad: (origin, lane) => parts.handlerLoad(origin, lane),
+      handlerLoad: (origin, lane) => parts.backlogs.loadOf(origin, lane),
       isOrdered: lane => (lane === APPLICATION_LANE ? settings.ordered : parts.channels.isOrdered(lane)),
     });
     this.messaging.events.groups.expect(parts.expectations);
@@ -201,6 +201,14 @@ export class RunningNode {
     this.messaging.reachability.portClosed(endpoint);
   }
 
+  /** Tells an origin to slow down, because its events wait in a backlog. */
+  handlersBehind(origin: NodeId, lane: string): void {
+    if (this.isClosing || origin === this.parts.id) return;
+    if (lane === APPLICATION_LANE) this.engine.handlersBehind(this.parts.settings.network.now(), origin);
+    this.messaging.events.receiver.handlersBehind(origin, lane);
+    this.pump.drainAfterSend();
+  }
+
   setKeyring(keyring: Keyring): void {
     const { settings } = this.parts;
     this.engine.setKeyring(settings.network.now(), keyring);
@@ -225,8 +233,8 @@ export class RunningNode {
     parts.handlers.drain();
     await messaging.close();
     await leaveGracefully(parts, engine, this.pump, this.socket, messaging.events);
-    const backlog = messaging.awaitLoopBacklog();
-    if (backlog !== undefined) await backlog;
+    const backlog = messaging.drainLoopBacklog();
+    if (backlog !== undefined && !(await backlog)) messaging.abandonLoopBacklog();
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
     engine.counters.countUndelivered(parts.queue.countBroadcasts());
@@ -344,13 +352,6 @@ export class RunningNode {
     const state = event.type === 'left' ? 'left' : event.member.state;
     const member = { ...this.describe(event.member), state };
     // Otherwise an earlier message could bring a departed member back into the application's state.
-    this.afterMessagesOf(member.id, () => parts.listeners.member(event.type).emit(member));
-  }
-
-  /** Calls back once the member's messages that wait for the event loop have started. */
-  private afterMessagesOf(member: NodeId, callback: () => void): void {
-    const { handlerScheduler } = this.parts;
-    // Messages that are deferred reach their queues in the first step.
-    handlerScheduler.afterSender(member, () => this.messaging.afterOneWayMessages(callback));
+    parts.handlerScheduler.afterSender(member.id, () => parts.listeners.member(event.type).emit(member));
   }
 }

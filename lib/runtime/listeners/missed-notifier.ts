@@ -1,6 +1,8 @@
 import type { MissedEvent, MissedInfo, MissedReason } from '../../engine/index.js';
 import type { Log } from '../base/log.js';
 import { type Clock, Coalescer } from '../base/coalescer.js';
+import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
+import type { NodeListeners } from './node-listeners.js';
 
 /** Losses found within this many ms of the first are reported with it: one outage affects many origins. */
 const COLLECT_MS = 300;
@@ -48,9 +50,8 @@ export class MissedNotifier {
   constructor(
     clock: Clock,
     private readonly logger: Pick<Log, 'warn'>,
-    notify: (info: MissedInfo) => void,
-    /** See `HandlerScheduler.afterWaiting()`. */
-    afterWaitingEvents: (callback: () => void) => void,
+    private readonly listeners: Pick<NodeListeners, 'missed' | 'createList'>,
+    private readonly scheduler: Pick<HandlerScheduler, 'afterWaiting'>,
   ) {
     const log = (info: MissedInfo): void => logger.warn('GWYH_EVENT_MISSED', describeMissed(info));
     const logOptions = { intervalMs: LOG_INTERVAL_MS, merge: mergeMissed, emit: log };
@@ -62,9 +63,9 @@ export class MissedNotifier {
       this.logs[info.reason] = log;
       if (this.needsLog) log.add(info);
       this.needsLog = false;
-      if (this.hasGap) afterWaitingEvents(() => this.repeat(info));
+      if (this.hasGap) scheduler.afterWaiting(() => this.repeat(info), '');
       this.hasGap = false;
-      notify(info);
+      listeners.missed.emit(info);
     };
     this.notifications = new Coalescer(clock, {
       collectMs: COLLECT_MS,
@@ -79,6 +80,18 @@ export class MissedNotifier {
     this.needsLog = true;
     this.hasGap ||= info.reason !== 'delayed';
     this.notifications.add(info);
+  }
+
+  /** Calls back after each loss that may concern the channel, and again after the messages from before that loss. */
+  follow(channel: string, onMissed: (info: MissedInfo) => void): void {
+    const listener = this.listeners.createList<MissedInfo>();
+    listener.add(onMissed);
+    this.listeners.missed.add(info => {
+      if (!this.affects(channel)) return;
+      // A log of messages needs the report at the gap's place too.
+      this.scheduler.afterWaiting(() => listener.emit(info), channel);
+      listener.emit(info);
+    });
   }
 
   /** Events from before the gap have run since the notification, and may have overwritten what the application reloaded. */

@@ -1,4 +1,5 @@
 import { type NodeId, Timer } from '../../engine/index.js';
+import type { Backlogs } from '../handlers/backlog/backlogs.js';
 import type { Meter } from '../monitoring/statistics/meter.js';
 import type { Attempt as AttemptOf } from '../routing/attempts.js';
 import { noHandlerError } from './no-handler.js';
@@ -19,6 +20,7 @@ export interface RequestParts extends MessagingParts {
   describe(id: NodeId): MemberInfo;
   /** Why the node may have found no cluster, and what to check. */
   explainIsolation(): string;
+  readonly backlogs: Backlogs;
   readonly sharedNames: SharedServiceNames;
   readonly preambles: Preambles;
   readonly onListenerError: (error: unknown) => void;

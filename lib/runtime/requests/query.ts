@@ -4,6 +4,7 @@ import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
 import { GwyhMessageTooLargeError, GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
+import { isApplicationNamespace } from '../base/reserved-names.js';
 import { patternOfName } from '../monitoring/statistics/pattern-of-name.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { encodeRequest, isBytes, type HandlerName, handlerName } from '../messaging/messages.js';
@@ -26,6 +27,7 @@ export interface CallOptions extends RequestOptions {
 export interface Query extends RouteQuery {
   /** Its name in the statistics, if it is counted there. */
   readonly pattern: string | undefined;
+  readonly runsApplicationCode: boolean;
   readonly body: Uint8Array;
   readonly timeoutMs: number;
   readonly isIdempotent: boolean;
@@ -35,7 +37,7 @@ export interface Query extends RouteQuery {
   readonly account: Account;
 }
 
-type KnownName = HandlerName & Account & Pick<Query, 'pattern'>;
+type KnownName = HandlerName & Account & Pick<Query, 'pattern' | 'runsApplicationCode'>;
 
 export class QueryParser {
   private readonly names = new Map<string, KnownName>();
@@ -64,6 +66,7 @@ export class QueryParser {
     return {
       handler,
       pattern: handler.pattern,
+      runsApplicationCode: handler.runsApplicationCode,
       body: encodeRequest(handler, payload),
       startedAt: network.now(),
       timeoutMs: options.timeoutMs === undefined ? requestTimeoutMs : delay(options.timeoutMs, 'timeoutMs'),
@@ -85,7 +88,8 @@ export class QueryParser {
     let handler = this.names.get(name);
     if (handler?.namespace === namespace) return handler;
     const parsed = handlerName(namespace, name);
-    handler = { ...parsed, bytes: 0, pattern: patternOfName(parsed.fullName)?.pattern };
+    const pattern = patternOfName(parsed.fullName)?.pattern;
+    handler = { ...parsed, bytes: 0, pattern, runsApplicationCode: isApplicationNamespace(namespace) };
     if (this.names.size >= MAX_CACHED_NAMES) this.names.clear();
     this.names.set(name, handler);
     return handler;

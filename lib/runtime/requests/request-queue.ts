@@ -54,6 +54,10 @@ export class RequestQueue {
     return this.oldest !== undefined && this.hasFreeSlot;
   }
 
+  isOverloaded(now: number): boolean {
+    return now - this.shedAt < OVERLOAD_MS;
+  }
+
   push(waiting: WaitingRequest): void {
     waiting.older = this.newest;
     if (this.newest === undefined) this.oldest = waiting;
@@ -77,13 +81,13 @@ export class RequestQueue {
     const oldest = this.oldest!;
     // Newer requests would otherwise pass a patient caller's for as long as the overload lasts.
     const isPatient = now - oldest.since >= PATIENT_RATIO * this.patience.ms;
-    return now - this.shedAt < OVERLOAD_MS && !isPatient ? this.newest! : oldest;
+    return this.isOverloaded(now) && !isPatient ? this.newest! : oldest;
   }
 
   /** A caller has given up a request after it had waited this long. */
   recordGivenUp(waitedMs: number, now: number): void {
     if (waitedMs < MIN_SHED_WAIT_MS) return;
-    if (now - this.shedAt >= OVERLOAD_MS) this.shed = 0;
+    if (!this.isOverloaded(now)) this.shed = 0;
     this.shed++;
     this.shedAt = now;
     if (waitedMs >= this.patience.ms || now - this.patience.at >= OVERLOAD_MS)

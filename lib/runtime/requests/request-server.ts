@@ -1,6 +1,7 @@
 import { Capability, type NodeId, put, Timer, type UnicastEvent } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
+import { warnOfAbandoned } from '../handlers/backlog/handler-backlog.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
 import {
   decodeHandlerName,
@@ -8,9 +9,9 @@ import {
   KEEP_ALIVE_MS,
   Kind,
   REQUEST_OVERHEAD_BYTES,
+  RETURN_IF_WAITING,
   type HandlerName,
 } from '../messaging/messages.js';
-import { OneWayQueue } from './one-way-queue.js';
 import { ReplyQueue } from './reply-queue.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import { type ReplySink, ServedRequest } from './served-request.js';
@@ -25,6 +26,9 @@ const DRAIN_NOTICE_MS = 1_000;
 
 /** The same for a member that has not called yet, beyond two round trips. It is less likely to have one in flight. */
 const BYSTANDER_NOTICE_MS = 20;
+
+/** Each pause reads one congestion window. In an overload, long batches would keep the newest requests with their callers. */
+const OVERLOAD_BATCH_MS = 10;
 
 /** A live member that has sent a request, or was told of the drain. */
 interface Caller {
@@ -45,7 +49,7 @@ export class RequestServer implements ReplySink {
   size = 0;
   readonly replies: ReplyQueue;
   readonly waiting: WaitingRequests;
-  readonly oneWay: OneWayQueue;
+  private readonly waitingOneWay = new Set<ServedRequest>();
   private readonly budget: MemoryBudget;
   private readonly callers = new Map<NodeId, Caller>();
   private lastName: HandlerName | undefined;
@@ -55,7 +59,6 @@ export class RequestServer implements ReplySink {
   constructor(readonly parts: RequestParts) {
     this.replies = new ReplyQueue(parts.messenger, parts.handlerScheduler, request => this.run(request));
     this.waiting = new WaitingRequests(parts, request => this.replies.start(request));
-    this.oneWay = new OneWayQueue(parts.handlerScheduler, message => this.runOneWay(message));
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
     parts.messenger.on([Kind.oneWay], message => this.acceptOneWay(message));
   }
@@ -86,14 +89,15 @@ export class RequestServer implements ReplySink {
     } else if (kind === Kind.drainingAck) {
       if (caller !== undefined) caller.state = 'idle';
     } else if (request === undefined) this.parts.messenger.send(from, Kind.unknownRequest, id, undefined, -id);
+    else if (message.body?.[0] === RETURN_IF_WAITING[0] && !request.hasStarted) this.returnToCaller(request);
     else request.silentIntervals = 0;
   }
 
   /**
    * Returns the requests whose handlers have not started to their callers. They could otherwise start after the
    * application has ended.
-   * @param which `movable` keeps those without a `concurrency`, which start soon, and those that no replica could answer.
-   * A caller that has asked for this very member cannot choose another.
+   * @param which `movable` keeps those that no replica could answer, and those without a `concurrency`. Their callers
+   * ask for them, since only they know whether a request is meant for this very member.
    */
   refuseWaiting(which: 'movable' | 'all'): void {
     const queued = this.waiting
@@ -101,9 +105,16 @@ export class RequestServer implements ReplySink {
       .filter(([request, { name }]) => which === 'all' || this.isMovable(request, name));
     for (const request of [...queued.map(([each]) => each), ...this.replies.waiting]) {
       if (!request.registration.isAdvertised || request.from.id === this.parts.messenger.self.id) continue;
-      this.counters.requestsRefused++;
-      request.cancel(Kind.busy);
+      this.returnToCaller(request);
     }
+  }
+
+  /** Drops the one-way messages that still wait. */
+  abandonOneWay(): void {
+    const { size } = this.waitingOneWay;
+    if (size > 0) warnOfAbandoned(this.parts.settings.logger, `${size} one-way messages`);
+    this.counters.requestsRefused += size;
+    this.waitingOneWay.clear();
   }
 
   /** Tells connected members that this node drains. The others learn it by gossip, or when they are refused. */
@@ -132,7 +143,6 @@ export class RequestServer implements ReplySink {
 
   close(): void {
     this.isClosed = true;
-    this.oneWay.startAll();
     // First, or a slot that becomes free would start one.
     for (const [request] of this.waiting.list()) request.cancel(Kind.busy);
     for (const request of this.openRequests()) request.cancel(Kind.unknownRequest);
@@ -240,14 +250,18 @@ export class RequestServer implements ReplySink {
       this.counters.requestsRefused++;
       return;
     }
-    const mustWait = registration.runsApplicationCode && this.oneWay.isBusy;
+    const mustWait = registration.runsApplicationCode && this.parts.handlerScheduler.mustWait(from);
     const view = body!.subarray(name!.prefix.length);
     // A view would keep the whole datagram in memory.
     const payload = mustWait ? new Uint8Array(view) : view;
     const request = new ServedRequest(this, registration, 0, this.parts.messenger.identify(from), name!.name, payload);
     request.isOver = true;
-    if (mustWait) this.oneWay.add(request, this.parts.scheduler.now());
-    else this.runOneWay(request);
+    if (!mustWait) return this.runOneWay(request);
+    const start = (): void => {
+      if (this.waitingOneWay.delete(request)) this.runOneWay(request);
+    };
+    this.waitingOneWay.add(request);
+    this.parts.backlogs.hold(from, payload.length + REQUEST_OVERHEAD_BYTES, { start });
   }
 
   private runOneWay(request: ServedRequest): void {
@@ -264,10 +278,7 @@ export class RequestServer implements ReplySink {
 
   private run(request: ServedRequest): void {
     // Handlers that started while this request waited may have used up the memory, since decoded data is larger.
-    if (!this.budget.admits(request.registration, 1 - request.heldBytes)) {
-      this.counters.requestsRefused++;
-      return request.cancel(Kind.busy);
-    }
+    if (!this.budget.admits(request.registration, 1 - request.heldBytes)) return this.returnToCaller(request);
     const { meter } = request.registration;
     request.hasStarted = true;
     this.counters.requestsServed++;
@@ -304,7 +315,9 @@ export class RequestServer implements ReplySink {
     const { registration } = request;
     if (!registration.runsApplicationCode) return runInCleanContext(registration.handler, request);
     const { slice } = this.parts.handlerScheduler;
-    slice.beforeHandler(this.waiting.queueOf(registration).cost);
+    const queue = this.waiting.queueOf(registration);
+    const isOverloaded = queue.shed > 0 && queue.isOverloaded(this.parts.scheduler.now());
+    slice.beforeHandler(queue.cost, isOverloaded ? OVERLOAD_BATCH_MS : undefined);
     try {
       return runInCleanContext(registration.handler, request);
     } finally {
@@ -322,6 +335,11 @@ export class RequestServer implements ReplySink {
     caller.awaitedUntil = this.parts.scheduler.now() + waitMs;
     caller.state = 'notified';
     this.parts.messenger.send(caller.identity.id, Kind.draining, 0);
+  }
+
+  private returnToCaller(request: ServedRequest): void {
+    this.counters.requestsRefused++;
+    request.cancel(Kind.busy);
   }
 
   private refuse(caller: Caller, kind: number, id: number, body?: Uint8Array): void {

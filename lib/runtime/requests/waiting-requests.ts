@@ -5,6 +5,7 @@ import type { HandlerName } from '../messaging/messages.js';
 import type { Registration } from '../routing/directory/own-handlers.js';
 import type { RequestParts } from './call.js';
 import { RequestQueue, type WaitingRequest } from './request-queue.js';
+import { WindowReports } from './request-window.js';
 import type { ServedRequest } from './served-request.js';
 
 /** Once a request has waited this long, ms, the handlers get equal shares of the time, whichever request is oldest. */
@@ -12,6 +13,8 @@ const FAIR_AFTER_MS = 500;
 
 /** So many requests that are given up in one overload draw a warning. */
 const WARN_AFTER_SHED = 10;
+
+type WaitingParts = Pick<RequestParts, 'diagnostics' | 'handlerScheduler' | 'messenger' | 'scheduler' | 'settings'>;
 
 /**
  * Holds requests until their handlers can start: first behind their caller's earlier events, and then for a `concurrency`
@@ -27,14 +30,17 @@ export class WaitingRequests {
   /** Each queue as the scheduler sees it. */
   private readonly turns = new WeakMap<RequestQueue, ReadyQueue>();
   private readonly warned = new WeakSet<RequestQueue>();
+  private readonly windows: WindowReports;
   private lastNumber = 0;
   /** The queue whose request is being started. */
   private starting: RequestQueue | undefined;
 
   constructor(
-    private readonly parts: Pick<RequestParts, 'diagnostics' | 'handlerScheduler' | 'scheduler' | 'settings'>,
+    private readonly parts: WaitingParts,
     private readonly start: (request: ServedRequest) => void,
-  ) {}
+  ) {
+    this.windows = new WindowReports(parts.messenger);
+  }
 
   list(): [ServedRequest, WaitingRequest][] {
     return [...this.all];
@@ -64,7 +70,8 @@ export class WaitingRequests {
     if (!handlerScheduler.mustWait(sender) && isFirst) return this.takeSlot(queue, request);
     const waiting = put(this.all, request, { request, name, since: scheduler.now(), number: ++this.lastNumber });
     request.registration.waiting?.begin();
-    if (handlerScheduler.hasWaiting(sender)) this.waitForEvents(sender, queue, waiting);
+    this.countInWindow(request, name, 1);
+    if (handlerScheduler.mustFollow(sender)) this.waitForEvents(sender, queue, waiting);
     else this.enqueue(queue, waiting);
   }
 
@@ -154,9 +161,18 @@ export class WaitingRequests {
   private stopWaiting(request: ServedRequest, waiting: WaitingRequest): void {
     const queue = this.queueOf(request.registration);
     this.all.delete(request);
+    this.countInWindow(request, waiting.name, -1);
     waiting.request = undefined;
     queue.remove(waiting);
     if (queue.oldest === undefined) this.active.delete(queue);
+  }
+
+  private countInWindow({ from, payload, registration }: ServedRequest, name: HandlerName, change: 1 | -1): void {
+    const { messenger, scheduler } = this.parts;
+    if (from.id === messenger.self.id) return;
+    // In an overload, the newest requests must arrive in order to start first.
+    const mayLimit = registration.concurrency === Infinity && !this.queueOf(registration).isOverloaded(scheduler.now());
+    this.windows.count(from.id, name, payload.length, change, mayLimit);
   }
 
   private takeSlot(queue: RequestQueue, request: ServedRequest): void {

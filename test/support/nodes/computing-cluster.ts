@@ -37,7 +37,7 @@ export function createComputingCluster() {
       send: (pattern, data, sendOptions = {}) =>
         lastValueFrom(client.send(pattern, data, sendOptions)).catch(error => error.name),
     });
-    setUp(result);
+    await setUp(result);
     await new Promise(resolve => server.listen(resolve));
     return result;
   }

@@ -1,9 +1,10 @@
 import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
 import {
+  APPLICATION_LANE,
   type BroadcastEvent,
   cutForLog,
   type GroupListener,
-  HandlerBacklog,
+  type HandlerBacklog,
   type HandlerQueue,
   type IncomingGroupEvent,
   InFlight,
@@ -33,7 +34,6 @@ import { GwyhContext } from '../../context/gwyh.context.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import type { GwyhServerMetricName } from '../../monitoring/gwyh.metrics.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
-import { backlogHostOf } from './backlog-host.js';
 import { GroupHandlers } from './group-handlers.js';
 import { KeyLocks } from './key-locks.js';
 import { withOrderingKey } from '../../codec/ordering-key-header.js';
@@ -93,7 +93,8 @@ export class EventDispatcher implements EventRouteHost {
     const { logger, deserializer, maxHandlerBacklogBytes } = host;
     this.internals = transportInternalsOf(node);
     this.slice = this.internals.handlerScheduler.slice;
-    this.backlog = new HandlerBacklog(backlogHostOf(node), maxHandlerBacklogBytes, logger);
+    this.internals.backlogs.maxBytes = maxHandlerBacklogBytes;
+    this.backlog = this.internals.backlogs.create(APPLICATION_LANE, logger, () => this.counters.eventsHandled);
     this.locks = new KeyLocks(this.backlog);
     this.startupQueue = this.backlog.createQueue('the application to start', 0, MAX_STARTUP_WAIT_MS);
     this.deserializerQueue = this.backlog.createQueue('the deserializer', undefined);
@@ -109,7 +110,6 @@ export class EventDispatcher implements EventRouteHost {
     this.withdrawInterest = this.internals.announceInterest(this);
     // A deserializer may change the pattern.
     if (deserializer !== undefined) this.internals.meters.catchAlls.add(this);
-    this.internals.setHandlerLoad(origin => ({ ...this.backlog.loadOf(origin), handled: this.counters.eventsHandled }));
   }
 
   get patterns(): string[] {
@@ -197,6 +197,11 @@ export class EventDispatcher implements EventRouteHost {
       if (!(await this.unfinished.settled(Math.max(0, deadline - performance.now())))) break;
     }
     return Math.max(this.inFlight.size, this.inHooks.size);
+  }
+
+  /** See `HandlerBacklog.abandon()`. */
+  abandonBacklog(): void {
+    this.backlog.abandon();
   }
 
   /** Drops the events that still wait, and logs what was held back. */

@@ -2,7 +2,7 @@ import {
   describeValue,
   type GroupMessage,
   type GroupPattern,
-  HandlerBacklog,
+  type HandlerBacklog,
   type HandlerFailure,
   type HandlerQueue,
   type IncomingGroupEvent,
@@ -16,7 +16,6 @@ import {
   transportInternalsOf,
 } from '../../../runtime/internal.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
-import { backlogHostOf } from './backlog-host.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { reportFailedAttempt, type Thrown } from './failed-attempt.js';
@@ -62,7 +61,7 @@ export class GroupHandlers {
     private readonly node: GwyhNode,
     private readonly host: GroupEventHost,
   ) {
-    this.backlog = new HandlerBacklog(backlogHostOf(node), host.maxHandlerBacklogBytes, host.logger, true);
+    this.backlog = transportInternalsOf(node).backlogs.createForGroups(host.logger);
     this.slice = transportInternalsOf(node).handlerScheduler.slice;
     this.locks = new KeyLocks(this.backlog, Infinity);
     this.stuck = new StuckWarnings(node, host.logger);
@@ -172,10 +171,10 @@ export class GroupHandlers {
       isArriving = false;
       running.end();
     });
-    const loopBacklog = transportInternalsOf(node).awaitLoopBacklog();
-    if (loopBacklog !== undefined) await this.awaitLoop(loopBacklog, timeoutMs / 2);
+    const loopBacklog = transportInternalsOf(node).drainLoopBacklog(timeoutMs);
+    const isOverdue = loopBacklog !== undefined && !(await this.awaitLoop(loopBacklog, timeoutMs / 2));
     // The second half is left to the handlers that have started.
-    if (!(await this.settled(timeoutMs / 2))) {
+    if (isOverdue || !(await this.settled(timeoutMs / 2))) {
       this.isHandingBack = true;
       backlog.handBack(true);
       await this.settled(timeoutMs / 2);
@@ -194,11 +193,10 @@ export class GroupHandlers {
   }
 
   /** A long backlog may outlast the process, so the events that another member can take go back in time. */
-  private async awaitLoop(loopBacklog: Promise<void>, handBackMs: number): Promise<void> {
+  private async awaitLoop(loopBacklog: Promise<boolean>, handBackMs: number): Promise<boolean> {
     const { clock } = this.node;
     const cancel = clock.schedule(clock.now() + handBackMs, () => this.backlog.handBackMovable());
-    await loopBacklog;
-    cancel();
+    return loopBacklog.finally(cancel);
   }
 
   /** Resolves to true once no event waits or runs, or to false after `timeoutMs`. */

@@ -148,8 +148,8 @@ export class RequestHandlers {
     this.endlessAfterMs = timeoutMs / 2;
     for (const stream of this.streams) this.endIfEndless(stream);
     const internals = transportInternalsOf(this.node);
-    const backlog = internals.awaitLoopBacklog();
-    if (backlog !== undefined) await backlog;
+    const backlog = internals.drainLoopBacklog(timeoutMs);
+    if (backlog !== undefined && !(await backlog)) internals.refuseWaitingRequests();
     await this.inFlight.settled(timeoutMs);
     internals.refuseWaitingRequests();
     if (this.inFlight.size === 0) return;

@@ -33,6 +33,11 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     return this.open?.count ?? 0;
   }
 
+  /** Who gets the open batch, if there is one. */
+  get pendingAudience(): Audience | undefined {
+    return this.open && this.audience;
+  }
+
   /**
    * Copies the payload.
    * @param sequence 0 for a gossiped event.

@@ -95,6 +95,8 @@ export class BacklogShares {
     for (const queue of share.events.keys()) if (!queues.includes(queue)) stuckBytes += queue.bytes;
     const byMemory = Math.ceil((this.maxBytes / 2 - backlogBytes + stuckBytes) / share.eventBytes / origins);
     if (byMemory <= 0) return share.waitingEvents === 0 ? 1 : -1;
+    // A negative room keeps the events with their origin, where its requests and replies can pass them.
+    if (fed.some(queue => queue.delaysRequests && share.events.get(queue)! > 0)) return -1;
     return Math.max(0, Math.min(byMemory, Math.ceil(byTime)));
   }
 

@@ -21,11 +21,9 @@ const CHECK_MS = 100;
 export interface BacklogHost {
   readonly clock: Clock;
   readonly scheduler: HandlerScheduler;
-  /** The channel, if the events are not the application's. */
-  readonly lane?: string;
-  readonly isClosed: boolean;
-  handlersBehind(origin: NodeId): void;
-  reportMissed(info: MissedInfo): void;
+  isClosed(): boolean;
+  handlersBehind(origin: NodeId, lane: string): void;
+  reportMissed(info: MissedInfo, lane: string): void;
 }
 
 /** The events that wait in all handler queues. Bounds their memory, slows senders and raises `missed`. */
@@ -49,8 +47,9 @@ export class HandlerBacklog {
   /** @param isForGroups keeps the events of a closing node, which waits for their handlers. */
   constructor(
     private readonly host: BacklogHost,
+    readonly lane: string,
     private readonly maxBytes: number,
-    logger: Log,
+    private readonly logger: Log,
     private readonly isForGroups = false,
   ) {
     // `missed` is about broadcasts, so the events of groups are never overdue.
@@ -107,7 +106,7 @@ export class HandlerBacklog {
     const now = this.host.clock.now();
     const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run, onDrop, target };
     this.push(queue, event, now);
-    if (this.shares.add(queue, event, this.bytes, now)) this.host.handlersBehind(origin.id);
+    if (this.shares.add(queue, event, this.bytes, now)) this.host.handlersBehind(origin.id, this.lane);
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
   }
 
@@ -143,6 +142,12 @@ export class HandlerBacklog {
     for (const queue of this.active) for (const { group } of queue.list()) if (group?.hasOtherMember) group.handBack();
   }
 
+  /** Like `clear()`, for a shutdown that has run out of time. */
+  abandon(): void {
+    if (this.waiting.size > 0) warnOfAbandoned(this.logger, `${this.waiting.size} events`);
+    this.clear();
+  }
+
   /** Drops all waiting events and logs the final counts. */
   clear(): void {
     this.isClearing = true;
@@ -173,7 +178,7 @@ export class HandlerBacklog {
 
   private takePlace(event: WaitingEvent): void {
     const place = { start: () => this.leaveLoop(event), since: event.since, handlers: event.target };
-    this.host.scheduler.waitInOrder(event.origin.id, place, this.host.lane);
+    this.host.scheduler.waitInOrder(event.origin.id, place, this.lane);
   }
 
   private leaveLoop(event: WaitingEvent): void {
@@ -189,18 +194,20 @@ export class HandlerBacklog {
     // Dropping an event frees its key for the next one.
     if (this.isClearing) return this.drop(queue, event);
     this.release(queue, event);
-    this.proceed(event, event.run!);
+    // An event that has waited for the application to start keeps that allowance in its next queues.
+    this.proceed(event, event.run!, Math.min(this.host.clock.now(), event.since + queue.extraWaitMs));
   }
 
-  private proceed(event: WaitingEvent, run: () => void): void {
-    this.startingSince = event.since;
+  private proceed(event: WaitingEvent, run: () => void, since = event.since): void {
+    this.startingSince = since;
     event.run = undefined;
     run();
     this.startingSince = undefined;
   }
 
   private readonly check = (): void => {
-    const { isClosed, clock, scheduler } = this.host;
+    const { clock, scheduler } = this.host;
+    const isClosed = this.host.isClosed();
     if (isClosed && this.isForGroups) return;
     const now = clock.now();
     // A closing node still starts the events that wait only for the event loop.
@@ -210,7 +217,7 @@ export class HandlerBacklog {
       if (queue.length === 0) this.active.delete(queue);
       if (!queue.takeOverdue(now)) continue;
       this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
-      this.host.reportMissed({ reason: 'delayed', count: queue.length });
+      this.host.reportMissed({ reason: 'delayed', count: queue.length }, this.lane);
     }
     this.shares.check(now);
     this.cancelCheck =
@@ -233,6 +240,14 @@ export class HandlerBacklog {
     event.run = undefined;
     event.onDrop?.();
     if (event.group !== undefined) event.group.drop();
-    else this.host.reportMissed({ reason: 'overload', origin: event.origin, count: 1 });
+    else this.host.reportMissed({ reason: 'overload', origin: event.origin, count: 1 }, this.lane);
   }
+}
+
+export function warnOfAbandoned(logger: Log, messages: string): void {
+  logger.warn(
+    'GWYH_SHUTDOWN_BACKLOG_DROPPED',
+    `Dropped ${messages} whose handlers had not started, so that the shutdown ends in time. To finish a longer ` +
+      'backlog, raise "gracePeriodMs", and give the process that much time to stop.',
+  );
 }

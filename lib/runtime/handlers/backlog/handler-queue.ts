@@ -37,7 +37,7 @@ export interface WaitingEvent {
 
 /** Limits how many events of one pattern are handled at a time, and starts the others in order of arrival. */
 export class HandlerQueue implements ReadyQueue {
-  readonly cost = new HandlerCost();
+  readonly cost = new HandlerCost(true);
   debtMs = 0;
   bytes = 0;
   /** The number of waiting events. */
@@ -93,6 +93,16 @@ export class HandlerQueue implements ReadyQueue {
   /** Whether `finishedPerSecond` is fit for slowing a sender. */
   get knowsItsRate(): boolean {
     return true;
+  }
+
+  /** Whether requests and replies wait long behind their sender's events in this queue. */
+  get delaysRequests(): boolean {
+    return false;
+  }
+
+  /** How much longer than in other queues its events may wait before `missed` is raised, ms. */
+  get extraWaitMs(): number {
+    return this.maxWaitMs < Infinity ? this.maxWaitMs - MAX_WAIT_MS : 0;
   }
 
   /** How much of its limit is in use, 0 to 1. */

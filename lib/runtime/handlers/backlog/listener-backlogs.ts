@@ -1,25 +1,19 @@
-import {
-  type BroadcastEvent,
-  type BroadcastMeta,
-  type HandlerLoad,
-  type MissedInfo,
-  type NodeId,
-  put,
-} from '../../../engine/index.js';
+import { type BroadcastEvent, type BroadcastMeta, put } from '../../../engine/index.js';
 import type { Log } from '../../base/log.js';
-import { SERVER_OPTIONS } from '../../config/option-table.js';
 import type { ListenerList, NodeListeners } from '../../listeners/node-listeners.js';
 import type { Channels } from '../../messaging/channels/channel.js';
 import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import type { HandlerScheduler } from '../scheduling/handler-scheduler.js';
 import { HandlerCost } from '../scheduling/time-slice.js';
-import { type BacklogHost, HandlerBacklog } from './handler-backlog.js';
+import type { Backlogs } from './backlogs.js';
+import type { HandlerBacklog } from './handler-backlog.js';
 
-interface ListenerBacklogsHost extends Pick<BacklogHost, 'clock' | 'scheduler'> {
+interface ListenerBacklogsHost {
+  readonly scheduler: HandlerScheduler;
+  readonly backlogs: Backlogs;
   readonly listeners: NodeListeners;
   readonly channels: Pick<Channels, 'sendsAhead' | 'deliverAhead'>;
   readonly logger: Log;
-  handlersBehind(origin: NodeId, lane: string): void;
-  reportMissed(info: MissedInfo, lane: string): void;
 }
 
 /** The listeners of the application's broadcasts, or of one channel. */
@@ -48,12 +42,6 @@ export class ListenerBacklogs {
     else scheduler.deliver(this.receive, lane, event);
   }
 
-  /** Undefined unless an event of the lane has had to wait. */
-  loadOf(origin: NodeId, name: string): HandlerLoad | undefined {
-    const lane = this.lanes.get(name);
-    return lane?.backlog && { ...lane.backlog.loadOf(origin), handled: lane.handled };
-  }
-
   close(): void {
     for (const { backlog } of this.lanes.values()) backlog?.clear();
   }
@@ -80,7 +68,7 @@ export class ListenerBacklogs {
   }
 
   private hold(lane: Lane, event: BroadcastEvent): void {
-    lane.backlog ??= this.createBacklog(lane.name);
+    lane.backlog ??= this.host.backlogs.create(lane.name, this.host.logger, () => lane.handled);
     const copy = event.copy();
     lane.backlog.add(lane.backlog.loop, copy, copy.end, () => {
       this.start(lane, copy);
@@ -91,30 +79,4 @@ export class ListenerBacklogs {
   private addLane(name: string, listeners: Lane['listeners']): Lane {
     return put(this.lanes, name, { name, listeners, cost: new HandlerCost(), handled: 0 });
   }
-
-  private createBacklog(lane: string): HandlerBacklog {
-    const { host } = this;
-    const backlogHost: BacklogHost = {
-      clock: host.clock,
-      scheduler: host.scheduler,
-      lane,
-      // `close()` clears it.
-      isClosed: false,
-      handlersBehind: origin => host.handlersBehind(origin, lane),
-      reportMissed: info => host.reportMissed(info, lane),
-    };
-    return new HandlerBacklog(backlogHost, SERVER_OPTIONS.maxHandlerBacklogBytes.default, host.logger);
-  }
-}
-
-/** The load of a server's backlog and of the listeners' together. */
-export function combineLoads(a: HandlerLoad | undefined, b: HandlerLoad | undefined): HandlerLoad | undefined {
-  if (a === undefined || b === undefined) return a ?? b;
-  return {
-    utilization: Math.max(a.utilization, b.utilization),
-    waiting: a.waiting + b.waiting,
-    waitingSegments: a.waitingSegments + b.waitingSegments,
-    room: Math.min(a.room, b.room),
-    handled: Math.max(a.handled, b.handled),
-  };
 }

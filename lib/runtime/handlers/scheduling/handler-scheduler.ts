@@ -28,6 +28,8 @@ export interface Place {
   readonly since?: number;
   /** Says whether `concurrency` may hold it back too. */
   readonly handlers?: { readonly isLimited: boolean } | undefined;
+  /** See `TimeSlice.awaitEventHandlers()`. */
+  readonly awaitsEventHandlers?: boolean | undefined;
 }
 
 /** How the scheduler and the source of messages take turns. */
@@ -47,6 +49,7 @@ class SenderQueue implements ReadyQueue {
   constructor(
     readonly sender: NodeId,
     readonly lane: string,
+    private readonly slice: TimeSlice,
     private readonly onEmpty: () => void,
   ) {}
 
@@ -67,9 +70,16 @@ class SenderQueue implements ReadyQueue {
   }
 
   startNext(): boolean {
-    runInCleanContext(this.places.shift()!.start);
-    if (this.places.length === 0) this.onEmpty();
+    const mustPause = this.places.peek()?.awaitsEventHandlers && this.slice.awaitEventHandlers();
+    if (!mustPause) this.startFirst();
     return this.places.length > 0;
+  }
+
+  startFirst(): void {
+    const place = this.places.shift();
+    if (place === undefined) return;
+    runInCleanContext(place.start);
+    if (this.places.length === 0) this.onEmpty();
   }
 }
 
@@ -117,12 +127,12 @@ export class HandlerScheduler {
    * @param lane a channel, whose messages keep an order of their own.
    */
   mustWait(sender: NodeId, lane = ''): boolean {
-    this.placeDeferred();
-    return !this.isOpen || this.hasWaiting(sender, lane);
+    return this.mustFollow(sender, lane) || !this.isOpen;
   }
 
   /** Whether earlier messages of the sender wait for the event loop. */
-  hasWaiting(sender: NodeId, lane = ''): boolean {
+  mustFollow(sender: NodeId, lane = ''): boolean {
+    this.placeDeferred();
     return this.senders.size > 0 && this.senders.has(sender + lane);
   }
 
@@ -130,9 +140,16 @@ export class HandlerScheduler {
   waitInOrder(sender: NodeId, place: Place, lane = ''): void {
     const { senders } = this;
     const key = sender + lane;
-    const queue = senders.get(key) ?? put(senders, key, new SenderQueue(sender, lane, () => senders.delete(key)));
+    const queue =
+      senders.get(key) ?? put(senders, key, new SenderQueue(sender, lane, this.slice, () => senders.delete(key)));
     queue.push(place);
     this.wait(queue);
+  }
+
+  /** Starts the sender's waiting messages without yielding, while the condition holds. */
+  startWhile(sender: NodeId, condition: () => boolean): void {
+    const queue = this.senders.get(sender)!;
+    while (queue.length > 0 && condition()) queue.startFirst();
   }
 
   /** Calls back once for each sender, after its messages that now wait in the lane. */

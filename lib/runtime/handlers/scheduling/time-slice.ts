@@ -6,8 +6,14 @@ export const SLICE_MS = 30;
 /** If the rest of the process keeps taking longer while they yield, they get as long, up to this many ms. */
 const MAX_SLICE_MS = 1_000;
 
-/** A batch ends when its handlers are expected to take this long, ms. */
-const BATCH_MS = 10;
+/** Watching for the end of a turn costs one more, so it begins only once handlers have taken this long, ms. */
+const WATCH_AFTER_MS = 10;
+
+/**
+ * A batch ends when its handlers are expected to take this long, ms. They run back to back and so share their writes,
+ * which matters most to broadcasts that each take tens of ms to reach thousands of sockets.
+ */
+const BATCH_MS = 100;
 
 /** It also ends after so many handlers, in case they have become slow. Fewer would cost quick handlers their speed. */
 const MAX_BATCH = 16;
@@ -17,6 +23,8 @@ const PAUSE_MS = 20;
 
 /** A handler's expected time rises at once, and falls by this factor with each quick run. */
 const DECAY = 0.8;
+const ASSUMED_COST_MS = 10;
+const MIN_COST_MS = 0.001;
 
 /** From this mean time on, handlers cost far more than a wait in a backlog does, ms. */
 const SLOW_HANDLER_MS = 0.1;
@@ -24,9 +32,14 @@ const SLOW_HANDLER_MS = 0.1;
 /** The time of all handlers so far, ms. Keyed by the network, which the nodes of a process share. */
 const processTotals = new WeakMap<object, { ms: number }>();
 
-/** How long the calls of one handler block the event loop. Until that is known, each one is a batch of its own. */
+/** How long the calls of one handler block the event loop. */
 export class HandlerCost {
-  ms = BATCH_MS;
+  ms = ASSUMED_COST_MS;
+  /** Until then, a call ends its batch. */
+  isMeasured = false;
+
+  /** @param isNestEvent whether the application's method is called only in a promise callback. Replies wait for that. */
+  constructor(readonly isNestEvent = false) {}
 }
 
 /**
@@ -55,8 +68,10 @@ export class TimeSlice {
   expectedMs = 0;
   slowMs = 0;
   private readonly batch: HandlerCost[] = [];
+  /** What each handler of the batch was expected to take, ms. */
+  private readonly expectations: number[] = [];
   private batchStartedAt = 0;
-  private batchEndedAt = -Infinity;
+  private activeAt = -Infinity;
   /** The batch is full when `expectedMs` reaches this value. */
   private batchLimitMs = 0;
   private isMeasurementDue = false;
@@ -78,14 +93,16 @@ export class TimeSlice {
     processTotals.set(clock, this.processTotal);
   }
 
-  /** Call right before a handler. */
-  beforeHandler(cost: HandlerCost): void {
+  /** Call right before a handler. @param batchMs a shorter limit for the batch, if input is more urgent than writes. */
+  beforeHandler(cost: HandlerCost, batchMs = BATCH_MS): void {
     if (this.batch.length === 0) {
       this.batchStartedAt = this.clock.now();
-      const isAfterPause = this.batchStartedAt - this.batchEndedAt >= PAUSE_MS;
-      this.batchLimitMs = this.expectedMs + (isAfterPause ? 0 : BATCH_MS);
+      const isAfterPause = this.batchStartedAt - this.activeAt >= PAUSE_MS;
+      this.batchLimitMs = this.expectedMs + (isAfterPause ? 0 : batchMs);
     }
+    if (!cost.isMeasured) this.batchLimitMs = 0;
     this.batch.push(cost);
+    this.expectations.push(cost.ms);
     this.expectedMs += cost.ms;
   }
 
@@ -99,14 +116,20 @@ export class TimeSlice {
     if (isFull && this.state === 'open') this.state = 'measuring';
   }
 
+  /** Ends the batch if the methods of its event handlers may not have been called yet. Returns whether it did. */
+  awaitEventHandlers(): boolean {
+    const isPending = this.batch.some(cost => cost.isNestEvent);
+    if (isPending && this.state === 'open') this.state = 'measuring';
+    return isPending;
+  }
+
   private readonly measure = (): void => {
     this.isMeasurementDue = false;
     if (this.batch.length === 0) return;
     const now = this.clock.now();
     this.endBatch(now - this.batchStartedAt);
-    this.batchEndedAt = now;
-    // Watching the event loop takes a turn, which a few quick handlers should not pay for.
-    if (this.usedMs >= BATCH_MS && !this.isAwaitingTurn) this.awaitTurn();
+    this.activeAt = now;
+    if (this.usedMs >= WATCH_AFTER_MS && !this.isAwaitingTurn) this.awaitTurn();
     if (this.state === 'yielding') return;
     this.state = this.usedMs < this.sliceMs ? 'open' : 'yielding';
     this.yieldedAt = now;
@@ -115,14 +138,15 @@ export class TimeSlice {
     this.host.resume();
   };
 
+  /** Splits the batch's time in proportion to what each handler was expected to take. */
   private endBatch(ms: number): void {
-    const { batch } = this;
+    const { batch, expectations } = this;
     const meanMs = ms / batch.length;
-    // One handler may have taken all the time. Each then runs alone, which shows whether it was that one.
-    const blamedMs = ms < BATCH_MS ? meanMs : Math.max(meanMs, BATCH_MS);
+    const ratio = ms / expectations.reduce((sum, each) => sum + each);
     while (batch.length > 0) {
       const cost = batch.pop()!;
-      cost.ms = Math.max(blamedMs, DECAY * cost.ms);
+      cost.ms = Math.max(ratio * expectations.pop()!, DECAY * cost.ms, MIN_COST_MS);
+      cost.isMeasured = true;
     }
     this.usedMs += ms;
     this.processTotal.ms += ms;
@@ -136,6 +160,8 @@ export class TimeSlice {
 
   private readonly endTurn = (): void => {
     this.isAwaitingTurn = false;
+    // The writes that follow a batch are no pause.
+    this.activeAt = this.clock.now();
     if (this.state !== 'yielding') return this.beginSlice(SLICE_MS);
     // The first turn may be the rest of the one in which the handlers ran.
     this.turnsYielded++;

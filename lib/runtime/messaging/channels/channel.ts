@@ -1,6 +1,5 @@
 import { type BroadcastEvent, MAX_ZONE_BYTES, type MissedInfo } from '../../../engine/index.js';
 import { GwyhArgumentError, GwyhOptionsError } from '../../base/errors.js';
-import type { HandlerScheduler } from '../../handlers/scheduling/handler-scheduler.js';
 import type { Preambles } from '../../preambles/preambles.js';
 import type { MissedNotifier } from '../../listeners/missed-notifier.js';
 import type { BroadcastListener, NodeListeners } from '../../listeners/node-listeners.js';
@@ -76,7 +75,6 @@ export class Channels {
     private readonly listeners: NodeListeners,
     private readonly missed: MissedNotifier,
     private readonly meters: Meters,
-    private readonly scheduler: Pick<HandlerScheduler, 'afterWaiting'>,
     private readonly broadcast: (payload: Uint8Array, zones: readonly string[]) => Promise<void>,
     /** Tells other members that this node listens. Returns a function that withdraws the listener. */
     private readonly announce: (channelId: string, listener: object) => () => void,
@@ -117,7 +115,7 @@ export class Channels {
     if (ordered) this.ordered.add(channelId);
     if (onMissed) {
       this.withOnMissed.add(channelId);
-      this.followLosses(channelId, onMissed);
+      this.missed.follow(channelId, onMissed);
     }
     if (sendAhead) this.preambles.open(channelId, onMissed);
     const pattern = name === PROBE_CHANNEL ? undefined : `channel:${name}`;
@@ -132,17 +130,6 @@ export class Channels {
           ? this.listeners.channel(channelId).add(listener)
           : this.addListed(channelId, pattern, listener),
     };
-  }
-
-  private followLosses(channelId: string, onMissed: (info: MissedInfo) => void): void {
-    const listener = this.listeners.createList<MissedInfo>();
-    listener.add(onMissed);
-    this.listeners.missed.add(info => {
-      if (!this.missed.affects(channelId)) return;
-      // Messages from before the gap may still wait. A log of messages needs the report at the gap's place too.
-      this.scheduler.afterWaiting(() => listener.emit(info), channelId);
-      listener.emit(info);
-    });
   }
 
   /** Announces the listener, and counts its messages in the statistics, as events of the pattern. */

@@ -2,7 +2,7 @@ import { UNICAST_EXTRA_BYTES } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import type { Tags } from '../../config/tags.js';
 import { GwyhArgumentError } from '../../base/errors.js';
-import { DRAINING_KEY, isReservedNamespace, NEST_NAMESPACE } from '../../base/reserved-names.js';
+import { DRAINING_KEY, isApplicationNamespace } from '../../base/reserved-names.js';
 import type { Meter } from '../../monitoring/statistics/meter.js';
 import type { Meters } from '../../monitoring/statistics/meters.js';
 import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
@@ -24,7 +24,6 @@ export interface Registration extends Account {
   readonly isAdvertised: boolean;
   readonly isListedWhileDraining: boolean;
   readonly answersWhileLeaving: boolean;
-  /** False for this library's own handlers, such as that of a confirmed invalidation. They never wait for others. */
   readonly runsApplicationCode: boolean;
   readonly concurrency: number;
   readonly waiting: { begin(): void; end(): void } | undefined;
@@ -101,7 +100,7 @@ export class OwnHandlers {
       isAdvertised: advertise,
       isListedWhileDraining: listWhileDraining,
       answersWhileLeaving: options.answerWhileLeaving ?? false,
-      runsApplicationCode: namespace === NEST_NAMESPACE || !isReservedNamespace(namespace),
+      runsApplicationCode: isApplicationNamespace(namespace),
       concurrency: options.concurrency ?? Infinity,
       waiting: options.waiting,
       matches,

@@ -64,25 +64,36 @@ it('quick handlers start in large batches, and never enter a backlog', () => {
   expect([started, parked]).toEqual([upTo(2_000), []]);
 });
 
-it('slow handlers yield for two turns after 30 ms', () => {
-  deliver(10, new HandlerCost(), 10);
-  react();
-  expect([started.length, parked.length]).toEqual([3, 7]);
+it('slow handlers start in batches of 100 ms, and yield for two turns after each', () => {
+  deliver(30, new HandlerCost(), 10);
+  // The first one runs alone.
+  expect([react(), started.length, parked.length]).toEqual([2, 11, 19]);
   turn();
-  expect(started).toHaveLength(3);
+  expect(started).toHaveLength(11);
   turn();
-  expect(started).toEqual(upTo(6));
+  expect(started).toEqual(upTo(21));
 });
 
 it('they yield for longer while input is unread', () => {
   let unreadTurns = 4;
   scheduler.source = { hasInput: () => unreadTurns-- > 0, beforeHandlers() {}, afterHandlers() {} };
-  deliver(10, new HandlerCost(), 10);
+  deliver(30, new HandlerCost(), 10);
   react();
   for (const _ of upTo(4)) turn();
-  expect(started).toHaveLength(3);
+  expect(started).toHaveLength(11);
   turn();
-  expect(started).toHaveLength(6);
+  expect(started).toHaveLength(21);
+});
+
+it('a slow handler is not taken for quick because it shares its batches with quick ones', () => {
+  const [quick, slow] = [new HandlerCost(), new HandlerCost()];
+  for (const _ of upTo(20)) {
+    deliver(15, quick, 0.01);
+    deliver(1, slow, 50);
+  }
+  react();
+  while (started.length < 320) turn();
+  expect(slow.ms).toBeGreaterThan(10 * quick.ms);
 });
 
 it.each([
@@ -111,8 +122,8 @@ it('a message that arrives on its own does not pass those that await a measureme
 });
 
 it.each([
-  { others: 'HTTP', starts: [3, 3, 20] },
-  { others: 'another node', starts: [3, 3, 3] },
+  { others: 'HTTP', starts: [11, 10, 20] },
+  { others: 'another node', starts: [11, 10, 10] },
 ])('a slice grows only if the rest of the process keeps taking long: %j', ({ others, starts }) => {
   const { slice } = new HandlerScheduler(clock);
   deliver(100, new HandlerCost(), 10);

@@ -1,0 +1,75 @@
+import type { HandlerLoad, NodeId } from '../../../engine/index.js';
+import type { Log } from '../../base/log.js';
+import { SERVER_OPTIONS } from '../../config/option-table.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import type { Place } from '../scheduling/handler-scheduler.js';
+import { type BacklogHost, HandlerBacklog } from './handler-backlog.js';
+
+/** A backlog whose senders are slowed, and the number of events that its handlers have started. */
+interface PacedBacklog {
+  readonly backlog: HandlerBacklog;
+  countHandled(): number;
+}
+
+/** Everything that waits for a node's handlers: the events of each server and channel, one-way messages and replies. */
+export class Backlogs {
+  /** The limit of each backlog. A server sets it to its `maxHandlerBacklogBytes`. */
+  maxBytes = SERVER_OPTIONS.maxHandlerBacklogBytes.default;
+  private readonly paced: PacedBacklog[] = [];
+  private heldBytes = 0;
+
+  constructor(private readonly host: BacklogHost) {}
+
+  create(lane: string, logger: Log, countHandled: () => number): HandlerBacklog {
+    const backlog = new HandlerBacklog(this.host, lane, this.maxBytes, logger);
+    this.paced.push({ backlog, countHandled });
+    return backlog;
+  }
+
+  /** Queue groups have flow control of their own. */
+  createForGroups(logger: Log): HandlerBacklog {
+    return new HandlerBacklog(this.host, APPLICATION_LANE, this.maxBytes, logger, true);
+  }
+
+  /** How far the handlers and listeners of a lane are behind with an origin's events. */
+  loadOf(origin: NodeId, lane = APPLICATION_LANE): HandlerLoad | undefined {
+    const loads = this.paced
+      .filter(({ backlog }) => backlog.lane === lane)
+      .map(({ backlog, countHandled }) => ({ ...backlog.loadOf(origin), handled: countHandled() }));
+    return loads.length === 0 ? undefined : loads.reduce(combineLoads);
+  }
+
+  /**
+   * Queues a one-way message or a reply behind its sender's earlier messages. Only this node's acks slow that sender,
+   * so beyond the limit, handlers block the event loop instead of losing messages.
+   */
+  hold(
+    sender: NodeId,
+    bytes: number,
+    { start, awaitsEventHandlers }: Pick<Place, 'start' | 'awaitsEventHandlers'>,
+  ): void {
+    const { scheduler, clock } = this.host;
+    const release = (): void => {
+      this.heldBytes -= bytes;
+      start();
+    };
+    this.heldBytes += bytes;
+    scheduler.waitInOrder(sender, { start: release, since: clock.now(), awaitsEventHandlers });
+    scheduler.startWhile(sender, () => this.heldBytes > this.maxBytes);
+  }
+
+  /** See `HandlerBacklog.abandon()`. */
+  abandon(): void {
+    for (const { backlog } of this.paced) backlog.abandon();
+  }
+}
+
+function combineLoads(a: HandlerLoad, b: HandlerLoad): HandlerLoad {
+  return {
+    utilization: Math.max(a.utilization, b.utilization),
+    waiting: a.waiting + b.waiting,
+    waitingSegments: a.waitingSegments + b.waitingSegments,
+    room: Math.min(a.room, b.room),
+    handled: Math.max(a.handled, b.handled),
+  };
+}

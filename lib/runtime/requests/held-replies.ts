@@ -1,0 +1,55 @@
+import { Fifo, type NodeId } from '../../engine/index.js';
+import { REQUEST_OVERHEAD_BYTES } from '../messaging/messages.js';
+import { type Call, callListener, type RequestParts } from './call.js';
+
+/** What a call's observer has not been told yet, oldest first. */
+interface Held {
+  readonly sender: NodeId;
+  readonly notifications: Fifo<() => void>;
+  readonly cancelTimeout: (() => void) | undefined;
+}
+
+/** Passes replies to their observers, after the events and one-way messages that their sender has sent before. */
+export class HeldReplies {
+  private readonly held = new Map<Call, Held>();
+
+  constructor(private readonly parts: RequestParts) {}
+
+  /** @param sender undefined for an error of this node's own, which follows only the call's earlier replies. */
+  tell(call: Call, sender: NodeId | undefined, bytes: number, notify: () => void): void {
+    const held = this.held.get(call) ?? this.holdIfNeeded(call, sender);
+    if (held === undefined) return callListener(this.parts, notify);
+    held.notifications.push(notify);
+    const place = { start: () => this.tellNext(call, held), awaitsEventHandlers: true };
+    this.parts.backlogs.hold(held.sender, bytes + REQUEST_OVERHEAD_BYTES, place);
+  }
+
+  /** The caller has cancelled, and must hear nothing more. */
+  discard(call: Call): void {
+    this.held.get(call)?.cancelTimeout?.();
+    this.held.delete(call);
+  }
+
+  private holdIfNeeded(call: Call, sender: NodeId | undefined): Held | undefined {
+    const { handlerScheduler, scheduler } = this.parts;
+    const { runsApplicationCode, startedAt, timeoutMs } = call.query;
+    if (sender === undefined || !runsApplicationCode) return undefined;
+    if (!handlerScheduler.mustFollow(sender) && !handlerScheduler.slice.awaitEventHandlers()) return undefined;
+    // An answer out of order is better than a timeout.
+    const tellAll = (): void => {
+      while (this.held.get(call) === held) this.tellNext(call, held);
+    };
+    const deadline = startedAt + timeoutMs;
+    const cancelTimeout = scheduler.now() < deadline ? scheduler.schedule(deadline, tellAll) : undefined;
+    const held: Held = { sender, notifications: new Fifo(), cancelTimeout };
+    this.held.set(call, held);
+    return held;
+  }
+
+  private tellNext(call: Call, held: Held): void {
+    if (this.held.get(call) !== held) return;
+    const notify = held.notifications.shift()!;
+    if (held.notifications.length === 0) this.discard(call);
+    callListener(this.parts, notify);
+  }
+}

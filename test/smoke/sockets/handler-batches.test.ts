@@ -1,0 +1,71 @@
+// Only a real event loop has ticks and promise callbacks, which decide what handlers share and what a reply follows.
+import 'reflect-metadata';
+import { lastValueFrom } from 'rxjs';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
+import { upTo } from '../../support/nodes/computing-cluster.js';
+import { LoopbackCluster, pause, until } from '../../support/nodes/loopback-cluster.js';
+
+let cluster: LoopbackCluster;
+
+beforeEach(() => void (cluster = new LoopbackCluster()));
+afterEach(() => cluster.close());
+
+function compute(ms: number) {
+  for (const end = performance.now() + ms; performance.now() < end;);
+}
+
+async function start(setUp = (_server, _client) => {}) {
+  const node = await cluster.add();
+  const [server, client] = [new GwyhServer(node, { requests: true }), new GwyhClientProxy(node, { requests: true })];
+  setUp(server, client);
+  await new Promise(resolve => server.listen(resolve));
+  return client;
+}
+
+it('handlers that run back to back share their writes', async () => {
+  const seen = { handled: 0, writes: 0, isCorked: false };
+  // Like socket.io: the first write of a tick reaches every socket, and the others are buffered.
+  const broadcast = () => {
+    seen.handled++;
+    if (seen.isCorked) return;
+    seen.isCorked = true;
+    seen.writes++;
+    compute(12);
+    process.nextTick(() => (seen.isCorked = false));
+  };
+  await start(server => server.addHandler('tick', broadcast, true));
+  const client = await start();
+  await cluster.ready();
+  await pause(100);
+  for (const id of upTo(64)) client.emit('tick', id);
+  await until(() => seen.handled === 64);
+  expect(seen.writes).toBeLessThan(24);
+});
+
+it('a reply follows the events that its handler has emitted', async () => {
+  let projected = 0;
+  // Like Nest, which calls the method after its guards and pipes.
+  const project = async () => {
+    for (const _ of upTo(20)) await undefined;
+    compute(2);
+    projected++;
+  };
+  const caller = await start(server => server.addHandler('row.imported', project, true));
+  await start((server, client) =>
+    server.addHandler('import', async rows => {
+      for (const row of upTo(rows)) await lastValueFrom(client.emit('row.imported', row), { defaultValue: undefined });
+      return rows;
+    }),
+  );
+  await cluster.ready();
+  // A new sender gossips at first, and a reply can overtake gossip on its way.
+  await pause(2_200);
+  const seen = [];
+  for (const rows of [1, 17, 20, 40]) {
+    projected = 0;
+    await lastValueFrom(caller.send('import', rows));
+    seen.push(projected);
+  }
+  expect(seen).toEqual([1, 17, 20, 40]);
+});
