@@ -43,7 +43,6 @@ const SCRIPTS = {
   },
   bench: {
     default: bench('main.js'),
-    bottleneck: netns('bench/main.js'),
   },
   report: {
     default: [tsc('test/programs/report'), node('dist/report/test/programs/report/main.js')],

@@ -13,22 +13,16 @@ import { overload } from './overload/overload.js';
 import { PEAK_SECONDS } from './overload/workload.js';
 import { shop, SHOP_DEFAULTS } from './shop/shop.js';
 import { CONTENDERS as SHOP_CONTENDERS } from './shop/workload.js';
-import { patterns } from './transports/variants.js';
 import { transports } from './transports/transports.js';
-import { websockets } from './websockets/websockets.js';
-import { zones } from './zones/zones.js';
 
 const BENCHES = {
   shop,
   invalidation,
   fleet,
   transports,
-  patterns,
   bare,
-  zones,
   faults,
   overload,
-  websockets,
   guard,
 } as unknown as Record<string, Bench>;
 
@@ -41,18 +35,16 @@ Benchmarks:
 ${Object.entries(BENCHES)
   .map(([name, { summary }]) => `  ${name.padEnd(14)}${summary}`)
   .join('\n')}
-  bottleneck    utilization and fairness to TCP on a slow link; has its own --help
 
 Options:
   --json                print JSON instead of a table; progress goes to stderr
   --quick               do a short run, too noisy to cite
-  --loopback            transports, bare, websockets: use 127.0.0.1 instead of network namespaces, which need root
+  --loopback            transports, bare: use 127.0.0.1 instead of network namespaces, which need root
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
                         shop: ${SHOP_CONTENDERS.join(',')} (default: all)
                         invalidation: gwyh,redis,bentocache (default: all)
                         fleet: gwyh,redis,nats (default: all)
-                        zones: the strategies (default: all)
                         faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
   --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
   --runs <n>            faults, overload: give the median and range of this many runs (default: 1)
@@ -63,9 +55,7 @@ Options:
   --seconds <seconds>   invalidation: the measurement (default: ${INVALIDATION_DEFAULTS.seconds})
                         overload: the length of a peak (default: ${PEAK_SECONDS})
   --verbose             faults, overload: print the applications' warnings
-  --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
-                        fleet: the numbers of replicas (default: ${FLEET_DEFAULTS.sizes.join(',')})
-  --clients <n>         websockets: clients per server (default: 1)
+  --nodes <n,...>       fleet: the numbers of replicas (default: ${FLEET_DEFAULTS.sizes.join(',')})
   --garbage             guard: check allocation only, for machines whose speed varies
   --update              guard: rewrite the baseline for this Node.js version and processor
   --slow <name=percent> guard: slow an operation down, to test the guard

@@ -2,10 +2,8 @@ import type { OverloadResult } from '../bench/overload/result.js';
 import { headline } from './benchmarks/headline.js';
 import { overloadPlot, PLOT_FILE } from './benchmarks/overload-plot.js';
 import { benchmarksPage } from './benchmarks/page.js';
-import { maintainersPage } from './maintainers-page.js';
 import { withMarkedSection } from './marked-section.js';
 import type { SavedRuns } from './saved-runs.js';
-import { simulationPage } from './simulation/page.js';
 
 /** The generated files by path. */
 export function render(saved: SavedRuns, readme: string): Record<string, string> {
@@ -13,8 +11,6 @@ export function render(saved: SavedRuns, readme: string): Record<string, string>
   return {
     'docs/performance/benchmarks.md': benchmarksPage(saved),
     ...(overloads.length > 0 && { [`docs/performance/${PLOT_FILE}`]: overloadPlot(overloads) }),
-    'docs/performance/simulation.md': simulationPage(saved),
-    'docs/internals/figures.md': maintainersPage(saved),
     'README.md': withMarkedSection(readme, 'benchmarks', headline(saved)),
   };
 }

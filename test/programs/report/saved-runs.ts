@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Environment } from '../bench/environment.js';
 import { distinct, groupBy } from './text.js';
@@ -29,10 +29,6 @@ export class SavedRuns {
       });
   }
 
-  add(name: string, run: SavedRun): void {
-    appendFileSync(this.fileOf(name), `${JSON.stringify(run)}\n`);
-  }
-
   private fileOf(name: string): string {
     return join(this.directory, `${name}.jsonl`);
   }
@@ -48,11 +44,11 @@ export function mergeRows<Row extends RowOfRuns>(rows: readonly Row[]): Row[] {
   return groupBy(rows, row => row.name).map(same => ({ ...same[0]!, runs: same.flatMap(row => row.runs) }));
 }
 
-/** Names every release, commit and runtime that the runs were made on, and the processor unless time is virtual. */
-export function provenance(runs: readonly SavedRun[], { hasProcessor = true } = {}): string {
+/** Names every release, commit, runtime and processor that the runs were made on. */
+export function provenance(runs: readonly SavedRun[]): string {
   const valuesOf = (field: keyof Environment) => distinct(runs.map(({ environment }) => String(environment[field])));
   const all = (field: keyof Environment) => new Intl.ListFormat('en-GB').format(valuesOf(field));
   const commits = `${valuesOf('commit').length > 1 ? 'commits' : 'commit'} ${all('commit')}`;
   const warning = runs.some(({ isQuick }) => isQuick) ? ' **These are quick runs, too noisy to cite.**' : '';
-  return `Measured on ${all('library')} (${commits}) with ${all('node')}${hasProcessor ? `, on ${all('processor')}` : ''}.${warning}`;
+  return `Measured on ${all('library')} (${commits}) with ${all('node')}, on ${all('processor')}.${warning}`;
 }

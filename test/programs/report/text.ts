@@ -52,26 +52,6 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
   return lines.map(cells => `| ${columns.map(column => cells[column]).join(' | ')} |`).join('\n');
 }
 
-/** Columns by title: those that name a row, then those with a figure of each sample. */
-interface Columns<Sample> {
-  readonly labels: Record<string, (sample: Sample) => string | number>;
-  readonly figures: Record<string, (sample: Sample) => number | undefined>;
-  /** Figures that are summed, so that a single bad run shows. */
-  readonly totals?: Record<string, (sample: Sample) => number | undefined>;
-}
-
-/** One row for all samples with the same labels, with the median and range of each figure. */
-export function spreadTable<Sample>(samples: readonly Sample[], columns: Columns<Sample>): string {
-  const { labels, figures, totals = {} } = columns;
-  const labelsOf = (sample: Sample) => Object.values(labels).map(label => label(sample).toLocaleString('en'));
-  const rows = groupBy(samples, sample => labelsOf(sample).join('|')).map(group => [
-    ...labelsOf(group[0]!),
-    ...Object.values(figures).map(figure => spreadText(group.map(figure))),
-    ...Object.values(totals).map(figure => sumText(group.map(figure))),
-  ]);
-  return markdownTable(Object.keys({ ...labels, ...figures, ...totals }), rows);
-}
-
 export function paragraphs(texts: readonly string[]): string {
   return `${texts.join('\n\n')}\n`;
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { copiesPerZone, SimulatedSite } from '../../programs/bench/zones/simulated-site.js';
+import { copiesPerZone, SimulatedSite } from './simulated-site.js';
 
 export function testCrossings(sizes: number[]) {
   it(`hub-and-spoke sends an event into each other zone about once, with zones of ${sizes}`, async () => {

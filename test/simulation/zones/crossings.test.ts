@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SimulatedSite } from '../../programs/bench/zones/simulated-site.js';
+import { SimulatedSite } from './simulated-site.js';
 import { testCrossings } from './crossings-suite.js';
 
 testCrossings([4, 2]);

@@ -24,10 +24,6 @@ import {
 const LOGGING = { logger: ['error', 'warn'] as ('error' | 'warn')[] };
 const CLIENT = 'BENCH_CLIENT';
 
-/** How many patterns take turns. Infinity gives each event its own. */
-const PATTERNS = Number(process.env.BENCH_PATTERNS ?? 1);
-const NAMES = PATTERNS === 1 ? [BENCH_PATTERN] : Array.from({ length: 8 }, (_, i) => `bench.${1_000 + i}`);
-
 /** As an application would write them: the address and nothing else. */
 function natsOptions({ host, port }: Addresses) {
   return { transport: Transport.NATS as const, options: { servers: [`nats://${host}:${port}`] } };
@@ -42,7 +38,7 @@ function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
   return {
     emit(run, version, sentAtUs) {
       const event = eventOf(run, version, sentAtUs);
-      last = client.emit(NAMES[version % PATTERNS] ?? `bench.${version}`, event);
+      last = client.emit(BENCH_PATTERN, event);
     },
     accepted: () => lastValueFrom(last, { defaultValue: undefined }),
   };
@@ -77,7 +73,7 @@ export async function createListener(
 ): Promise<ReadMetrics> {
   @Controller()
   class BenchController {
-    @EventPattern(PATTERNS === 1 ? BENCH_PATTERN : 'bench.*')
+    @EventPattern(BENCH_PATTERN)
     load(@Payload() event: BenchEvent): void {
       onEvent(event.run, event.version, event.sentAtUs);
     }

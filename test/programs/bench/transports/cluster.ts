@@ -45,19 +45,12 @@ export class Cluster {
   ) {}
 
   /** Needs `size + 2` hosts. */
-  static async start(
-    transport: ClusterTransport,
-    size: number,
-    hosts: Hosts,
-    hasNest: boolean,
-    variables: Record<string, string> = {},
-  ): Promise<Cluster> {
+  static async start(transport: ClusterTransport, size: number, hosts: Hosts, hasNest: boolean): Promise<Cluster> {
     const [brokerHost, emitterHost] = [hosts.at(size + 1), hosts.at(size)];
     const broker =
       transport === 'nats' ? await startBroker(transport, brokerHost.address, brokerHost.prefix) : undefined;
     const env = {
       ...process.env,
-      ...variables,
       ...(transport === 'dgram' && { GWYH_OFFLOAD: 'false' }),
       GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}`,
     };

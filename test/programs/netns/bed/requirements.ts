@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 
 /** Where a missing command comes from. */
-const PACKAGES = { ip: 'iproute2', tc: 'iproute2', iperf3: 'iperf3', nft: 'nftables' } as const;
+const PACKAGES = { ip: 'iproute2', tc: 'iproute2', nft: 'nftables' } as const;
 export type Tool = keyof typeof PACKAGES;
 
 /** A namespace with all that the beds are made of; each step says what the kernel lacks when it fails. */

@@ -1,42 +1,26 @@
 import { provenance, type SavedRun, type SavedRuns } from '../saved-runs.js';
 import { distinct, paragraphs } from '../text.js';
-import { bottleneck } from './bottleneck.js';
-import { events } from './events.js';
 import { requestFaults } from './faults.js';
 import { fleet } from './fleet.js';
 import { hits, invalidation, sizes } from './invalidation.js';
 import { overload } from './overload.js';
 import type { Section } from './section.js';
 import { shop } from './shop.js';
-import { websockets } from './websockets.js';
-import { zones } from './zones.js';
 
-const SECTIONS: readonly Section<unknown>[] = [
-  shop,
-  fleet,
-  invalidation,
-  hits,
-  sizes,
-  events,
-  requestFaults,
-  overload,
-  websockets,
-  zones,
-  bottleneck,
-];
+const SECTIONS: readonly Section<unknown>[] = [shop, fleet, invalidation, hits, sizes, requestFaults, overload];
 
 const INTRODUCTION = `# Benchmarks
 
 All processes of a benchmark share one machine and its cores, so compare figures only within a table. A cell such as
-"12 (9 to 30)" gives the median and the range over the runs. [Simulation](simulation.md) covers large clusters across regions, and
-[Measuring](../internals/measuring.md) says how to run both.`;
+"12 (9 to 30)" gives the median and the range over the runs.
+To repeat a benchmark, run its command in a clone of the repository. Most need Linux and root.`;
 
 export function benchmarksPage(saved: SavedRuns): string {
-  return paragraphs([INTRODUCTION, ...benchmarkSections(saved, SECTIONS)]);
+  return paragraphs([INTRODUCTION, ...benchmarkSections(saved)]);
 }
 
-export function benchmarkSections(saved: SavedRuns, sections: readonly Section<unknown>[]): string[] {
-  return sections.flatMap(({ name, title, shows, countRuns, body }) => {
+function benchmarkSections(saved: SavedRuns): string[] {
+  return SECTIONS.flatMap(({ name, title, shows, countRuns, body }) => {
     const runs = saved.read(name).filter(run => shows?.(run) ?? true);
     if (runs.length === 0) return [];
     checkOneRelease(title, runs);

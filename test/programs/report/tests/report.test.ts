@@ -2,11 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { parseCommandLine } from '../../simulator/command-line.js';
-import { parseSystemCommandLine } from '../../simulator/system/command-line.js';
 import { render } from '../render.js';
 import { RESULTS, SavedRuns } from '../saved-runs.js';
-import { argumentsOf, RUNS } from '../simulation/runs.js';
 import { spreadText } from '../text.js';
 
 const ROOT = join(import.meta.dirname, '../../../..');
@@ -21,8 +18,6 @@ function renderRuns(linesByName: Record<string, string[]>, pagePath = 'docs/perf
   const files = render(new SavedRuns(directory), README);
   return { page: files[pagePath]!, readme: files['README.md']! };
 }
-
-const renderBare = (...lines: string[]) => renderRuns({ bare: lines }, 'docs/internals/figures.md');
 
 const outcomeOf = failed => ({ total: 100, failed, p99Ms: 1, ranTwice: 0 });
 
@@ -41,11 +36,9 @@ function shopLine(version: string, ...cpuUs: number[]): string {
   return JSON.stringify({ environment: { node: `Node.js ${version}` }, versions: {}, runs });
 }
 
-function bareRun(
-  transports: object,
-  { library = 'nestjs-gwyh 0.6.0', commit = 'abc1234', isQuick = false } = {},
-): string {
-  return JSON.stringify({ environment: { library, commit }, isQuick, path: 'veth', listeners: 3, transports });
+/** One run of the faults, made in this environment. */
+function runIn({ library = 'nestjs-gwyh 0.6.0', commit = 'abc1234', isQuick = false } = {}): string {
+  return JSON.stringify({ ...JSON.parse(faultsLine(1)), environment: { library, commit }, isQuick });
 }
 
 describe('the performance pages', () => {
@@ -56,22 +49,8 @@ describe('the performance pages', () => {
     }
   });
 
-  it('give the median and range of a figure, and the total of losses', () => {
-    const runs = [2_000, 9_000, 1_000].map((rate, lost) => bareRun({ gwyh: { receivedPerSecond: rate, lost } }));
-    const { page } = renderBare(...runs);
-    expect(page).toContain('| 3 | gwyh | 2,000 (1,000 to 9,000) | 3 |');
-    expect(page).toContain('3 runs of `npm run bench -- bare`');
-  });
-
-  it('show any transport, and mark the figures that it lacks', () => {
-    const { page } = renderBare(
-      bareRun({ gwyh: { receivedPerSecond: 5, coldPerSecond: 2 }, other: { receivedPerSecond: 7 } }),
-    );
-    expect(page).toContain('| 3 | gwyh | 5 | 2 | 1 |\n| 3 | other | 7 | – | 1 |');
-  });
-
   it('leave out a benchmark without runs', () => {
-    expect(renderBare().page).not.toContain('## Without Nest');
+    expect(renderRuns({}).page).not.toContain('## ');
   });
 
   it("give a fleet's cost with ratios from within each run", () => {
@@ -136,26 +115,19 @@ describe('the performance pages', () => {
   });
 
   it('name every commit, and warn of quick runs', () => {
-    const { page } = renderBare(bareRun({ gwyh: {} }), bareRun({ gwyh: {} }, { commit: 'def5678', isQuick: true }));
+    const { page } = renderRuns({ faults: [runIn(), runIn({ commit: 'def5678', isQuick: true })] });
     expect(page).toMatch(/0\.6\.0 \(commits abc1234 and def5678\) .* too noisy to cite/);
   });
 
   it('reject a table that mixes releases', () => {
-    const runs = [bareRun({ gwyh: {} }), bareRun({ gwyh: {} }, { library: 'nestjs-gwyh 0.7.0' })];
-    expect(() => renderBare(...runs)).toThrow('"Without Nest" would mix nestjs-gwyh 0.6.0 and nestjs-gwyh 0.7.0');
+    const faults = [runIn(), runIn({ library: 'nestjs-gwyh 0.7.0' })];
+    expect(() => renderRuns({ faults })).toThrow('replica" would mix nestjs-gwyh 0.6.0 and nestjs-gwyh 0.7.0');
   });
 
   it('reject a file with other output than runs', () => {
-    expect(() => renderBare(bareRun({}), '> nestjs-gwyh bench')).toThrow(/Line 2 of .*bare.jsonl is not JSON/);
-  });
-
-  it('list simulations that the simulator accepts', () => {
-    for (const run of RUNS) {
-      const words = argumentsOf(run).split(' ');
-      const { options, scale } =
-        words[0] === 'system' ? parseSystemCommandLine(words.slice(1)) : parseCommandLine(words);
-      expect({ scenario: scale ? 'scale' : words[0], ...options }).toMatchObject(run);
-    }
+    expect(() => renderRuns({ faults: [runIn(), '> nestjs-gwyh bench'] })).toThrow(
+      /Line 2 of .*faults.jsonl is not JSON/,
+    );
   });
 });
 

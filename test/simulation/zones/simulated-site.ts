@@ -1,6 +1,6 @@
-import { GwyhNode, type GwyhNodeOptions } from '../../../../lib/runtime/index.js';
-import { VirtualNetwork } from '../../../../lib/testing/index.js';
-import { percentile } from '../statistics.js';
+import { GwyhNode, type GwyhNodeOptions } from '../../../lib/runtime/index.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { percentile } from '../../programs/bench/statistics.js';
 import { crossedPerEvent, KEYS, type Load, type LoadName, LOADS, scheduleOf, SILENT, type Site } from './loads.js';
 
 export const LOCAL_MS = 0.25;
