@@ -3,11 +3,17 @@ import { copyLinkedFiles, repositoryLinks } from './links.js';
 import { githubSlug, literalCode, mermaidBlocks } from './markdown.js';
 import { readSidebar } from './sidebar.js';
 
+/** Three connected instances. */
+const ICON =
+  '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32" fill="#3451b2" stroke="#3451b2" stroke-width="2">' +
+  '<path d="M16 7 6 25h20z" fill="none"/><circle cx="16" cy="7" r="4"/><circle cx="6" cy="25" r="4"/><circle cx="26" cy="25" r="4"/></svg>';
+
 export default defineConfig({
   title: 'nestjs-gwyh',
   description: 'An in-memory cache and a microservice transport for NestJS, with no Redis or broker to run.',
   // GitHub Pages serves a project below its name.
   base: process.env.SITE_BASE ?? '/',
+  head: [['link', { rel: 'icon', type: 'image/svg+xml', href: `data:image/svg+xml,${encodeURIComponent(ICON)}` }]],
   outDir: '../dist/site',
   markdown: {
     anchor: { slugify: githubSlug },
@@ -34,7 +40,7 @@ export default defineConfig({
           searchOptions: {
             combineWith: 'AND',
             // This function is sent to the browser as text, so it cannot use anything outside itself.
-            boostDocument: (id: string) => (/\/(internals\/|contributing|older-releases)/.test(id) ? 0.3 : 1),
+            boostDocument: (id: string) => (/\/(internals\/|contributing)/.test(id) ? 0.3 : 1),
           },
         },
       },

@@ -24,14 +24,14 @@ export const ADAPTER_WARNINGS: Entries<'GRAPHQL' | 'SOCKETIO'> = {
     remedy:
       'Send plain data that fits `maxMessageBytes`. If the send queue is full, emit more slowly or raise ' +
       '`maxSendQueueBytes`.',
-    see: 'websockets.md',
+    see: '../guides/websockets.md#socketio',
   },
   GWYH_SOCKETIO_SESSIONS_NOT_SENT: {
     cause:
       "The sessions of this server's clients could not be handed over, so those clients may not recover their " +
       'state on another instance.',
     remedy: 'Check that other instances are running and reachable when this one shuts down.',
-    see: 'websockets.md',
+    see: '../guides/websockets.md#connection-state-recovery',
   },
   GWYH_SOCKETIO_DATA_INVALID: {
     cause:
@@ -44,7 +44,7 @@ export const ADAPTER_WARNINGS: Entries<'GRAPHQL' | 'SOCKETIO'> = {
     remedy:
       "Reload the client's state when `socket.recovered` is false. If this is frequent, raise the limit that the " +
       'message names.',
-    see: 'websockets.md',
+    see: '../guides/websockets.md#connection-state-recovery',
   },
   GWYH_SOCKETIO_DISCONNECT_RUNNING: {
     cause:

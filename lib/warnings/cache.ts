@@ -74,21 +74,21 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
       'An invalidation with `confirm` was sent again when its handler ended, and not all instances confirmed it ' +
       'the second time.',
     remedy: 'To receive this failure as an error, invalidate after the commit or inside `cache.transaction()`.',
-    see: 'cache-consistency.md#confirmation',
+    see: '../guarantees.md#confirmation',
   },
   GWYH_CACHE_FLUSHED: {
     cause: 'The instance emptied its cache, because it may have missed an invalidation. The message gives the reason.',
     remedy:
       'An occasional flush needs no action. If flushes repeat, look for a blocked event loop, crashing instances ' +
       'or packet loss.',
-    see: 'cache-consistency.md#flushes',
+    see: '../guarantees.md#flushes',
   },
   GWYH_CACHE_PARTITIONED: {
     cause:
       'Other instances have crashed or are unreachable, so their invalidations may not arrive. Entries now expire ' +
       'after `partitionTtlMs`.',
     remedy: 'This is expected after a crash. If it lasts, check that all instances can reach each other over UDP.',
-    see: 'cache-consistency.md#partitions',
+    see: '../guarantees.md#partitions',
   },
   GWYH_CACHE_LOAD_SLOW: {
     cause: 'A loader has run for longer than `maxLoadMs`, so another load of the same key was started.',
@@ -167,7 +167,7 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
       'A value is not cached, because it is loaded only inside transactions whose reads cannot be shared, such as ' +
       'those that write or roll back.',
     remedy: 'Read the value before the transaction begins.',
-    see: 'cache-transactions.md',
+    see: '../guides/orms.md#transactions',
   },
   GWYH_CACHE_TRANSACTION_TOO_LARGE: {
     cause:
@@ -184,7 +184,7 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
       'A transaction was started without a callback, so the cache cannot detect its commit. A read before the ' +
       'commit can cache a stale value.',
     remedy: 'Use the callback form, or set `commitLagMs` to the duration of your longest transaction.',
-    see: 'cache-transactions.md',
+    see: '../guides/orms.md#transactions',
   },
   GWYH_CACHE_LOST_UPDATE: {
     cause:

@@ -32,7 +32,7 @@ export const CLUSTER_WARNINGS: Entries<'CLUSTER'> = {
       'Datagrams keep arriving that none of the configured keys can authenticate. The sender has a different key ' +
       'or cluster name, or is another program.',
     remedy: 'Compare `cluster` and the key fingerprints that both instances log at startup.',
-    see: '../operations/keys.md#setting-keys',
+    see: '../operations/deployment.md#cluster-keys',
   },
   GWYH_CLUSTER_CLOCK_SKEW: {
     cause:
@@ -45,7 +45,7 @@ export const CLUSTER_WARNINGS: Entries<'CLUSTER'> = {
       'The timers of this process keep firing late, and some members have not answered for seconds. This can also ' +
       'happen briefly when many instances start on one machine.',
     remedy: 'Raise the CPU limit, shorten synchronous work, or start fewer instances at once.',
-    see: '../operations/sizing.md#cpu',
+    see: '../operations/production.md#cpu',
   },
   GWYH_CLUSTER_CONTACT_LOST: {
     cause:
@@ -60,14 +60,14 @@ export const CLUSTER_WARNINGS: Entries<'CLUSTER'> = {
       'A member answers other instances, but not this one. A firewall separates the two, or one of them is starved ' +
       'of CPU. Another instance relays their messages where possible.',
     remedy: 'Allow UDP between all instances in both directions, and check their CPU load.',
-    see: 'delivery.md#network-failures',
+    see: '../operations/production.md#network',
   },
   GWYH_CLUSTER_LATE_JOIN: {
     cause:
       'This instance ran for some time before it found the others, and missed their events in that time. DNS or a ' +
       'firewall usually causes the delay.',
     remedy: 'Run `nestjs-gwyh doctor`. On Kubernetes, use `requireJoin` in the readiness check.',
-    see: 'delivery.md#a-late-join',
+    see: '../guides/events.md#missed-events',
   },
   GWYH_CLUSTER_TEST_NOT_ISOLATED: {
     cause:

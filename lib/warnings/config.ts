@@ -21,7 +21,7 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
   GWYH_CONFIG_ZONE_SPELLING: {
     cause: 'Two zone names differ only in case, quotes, whitespace or Unicode form. They are separate zones.',
     remedy: 'Use the same spelling on all instances.',
-    see: '../operations/zones.md',
+    see: '../operations/production.md#zones',
   },
   GWYH_CONFIG_KEY_SUSPICIOUS: {
     cause:
@@ -31,7 +31,7 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
     remedy:
       'Replace the key by key rotation, because editing it would split a running cluster. Placeholders, paths and ' +
       'references can be guessed, so replace those promptly.',
-    see: '../operations/keys.md#key-rotation',
+    see: '../operations/deployment.md#key-rotation',
   },
   GWYH_CONFIG_KEY_FILE_IGNORED: {
     cause: 'Both `GWYH_KEYS` and `GWYH_KEYS_FILE` are set. The file is not read.',
@@ -48,6 +48,6 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
       'The key file was reloaded and contains none of the previous keys. This instance cannot connect to instances ' +
       'that have only those keys.',
     remedy: 'Add the new key on all instances before you remove the old one.',
-    see: '../operations/keys.md#key-rotation',
+    see: '../operations/deployment.md#key-rotation',
   },
 };

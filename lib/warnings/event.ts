@@ -34,21 +34,21 @@ export const EVENT_WARNINGS: Entries<'EVENT'> = {
       'This instance has missed events. The message gives the reason: an outage lasted longer than `repairCache` ' +
       'keeps events, the instance or network was too slow, or an event was too large or could not be decoded.',
     remedy: 'Follow the advice for that reason. Use `@OnGwyhMissed()` to reload any state that depends on events.',
-    see: 'delivery.md#missed-events',
+    see: '../guides/events.md#missed-events',
   },
   GWYH_EVENT_BACKPRESSURE: {
     cause:
       'A listener (an instance that handles the event) cannot keep up with the emitted events, so `emit()` takes ' +
       'longer to complete.',
     remedy: "Raise the listener's `concurrency`, make its handlers faster, or emit more slowly.",
-    see: 'delivery.md#backpressure',
+    see: '../guides/events.md#backpressure',
   },
   GWYH_EVENT_LISTENER_LEFT_BEHIND: {
     cause:
       'A listener (an instance that handles the event) is too slow or does not answer, so `emit()` no longer waits ' +
       'for it. That listener may miss events.',
     remedy: "Check the listener's network, CPU and handlers, or emit more slowly.",
-    see: 'delivery.md#backpressure',
+    see: '../guides/events.md#backpressure',
   },
   GWYH_EVENT_LEFT_BEHIND: {
     cause:
@@ -56,7 +56,7 @@ export const EVENT_WARNINGS: Entries<'EVENT'> = {
       'instance may miss events.',
     remedy:
       'Check the network, CPU and handlers of this instance, and raise `concurrency` if the handlers wait for I/O.',
-    see: 'delivery.md#backpressure',
+    see: '../guides/events.md#backpressure',
   },
   GWYH_EVENT_LISTENER_FAILED: {
     cause: 'A callback that was registered on the node, for example with `node.on()`, threw an error.',

@@ -13,7 +13,7 @@ export const GROUP_WARNINGS: Entries<'GROUP'> = {
       'A member took over unfinished events from an emitter that shut down, and then crashed or became ' +
       'unreachable. No other instance has a copy.',
     remedy: 'If the member has crashed, emit the work again from your database. An outbox does that automatically.',
-    see: '../guides/outbox.md',
+    see: '../guides/recipes.md#transactional-outbox',
   },
   GWYH_GROUP_STARTED_LATE: {
     cause:

@@ -51,13 +51,13 @@ export const KEYV_WARNINGS: Entries<'KEYV'> = {
     remedy:
       'Keep such data in a shared store, such as Redis. If one already answers these reads, mute this code. The store ' +
       'can detect a second store only in a `CacheModule`, with a node from `GwyhModule`.',
-    see: 'keyv-store.md#version-keys',
+    see: 'cache.md#listing-keys',
   },
   GWYH_KEYV_REPEATED_EVICTIONS: {
     cause: "Stores keep evicting each other's entries, because they set different values for the same key.",
     remedy:
       'Give unrelated caches their own `namespace`. If each load returns a different value, set `invalidateOnSet: ' +
       'false` and invalidate with `del()`.',
-    see: 'keyv-store.md',
+    see: 'cache.md#gwyhkeyvstore',
   },
 };

@@ -30,19 +30,19 @@ export const NETWORK_WARNINGS: Entries<'NETWORK'> = {
   GWYH_NETWORK_MTU_TOO_SMALL: {
     cause: 'The network path to a member drops large UDP datagrams. Only small events can use that path.',
     remedy: 'Raise the MTU of the network or tunnel to at least 1,280 bytes.',
-    see: 'delivery.md#small-mtus-and-slow-networks',
+    see: '../operations/production.md#network',
   },
   GWYH_NETWORK_OFFLOAD_DROPPED: {
     cause:
       'The network path to a member drops datagrams that are sent with segmentation offload. They are now sent one ' +
       'at a time, which uses more CPU.',
     remedy: 'Update the network driver or plugin, or set `offload: false`.',
-    see: '../operations/offload.md',
+    see: '../operations/production.md#segmentation-offload',
   },
   GWYH_NETWORK_OFFLOAD_DISABLED: {
     cause:
       'Segmentation offload failed on this socket and was turned off. No data was lost, but sending uses more CPU.',
     remedy: 'No action is required. To avoid the attempt, set `offload: false`.',
-    see: '../operations/offload.md',
+    see: '../operations/production.md#segmentation-offload',
   },
 };

@@ -18,6 +18,6 @@ export const REQUEST_WARNINGS: Entries<'REQUEST'> = {
   GWYH_REQUEST_PATTERN_SHARED: {
     cause: 'Several services handle the same request pattern, so `send()` may reach any of them.',
     remedy: 'Address one service with `GwyhModule.registerClients()` or `client.forService()`.',
-    see: '../guides/services.md',
+    see: '../guides/queue-groups.md#service-clients',
   },
 };

@@ -18,7 +18,7 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
       'The instance is shutting down with unfinished queue group events that it emitted, and no other instance has ' +
       'taken them over yet.',
     remedy: 'Give the process more time to stop, for example with `terminationGracePeriodSeconds`.',
-    see: 'groups.md#shutdown',
+    see: '../how-it-works.md#graceful-shutdown',
   },
   GWYH_SHUTDOWN_SERVICE_ABSENT: {
     cause: 'The instance is shutting down with events for a service that has no running replica.',
@@ -35,6 +35,6 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
       'The process exited before its events or cache invalidations were sent, typically through `process.exit()` ' +
       'or an uncaught error. This warning goes to stderr instead of the logger.',
     remedy: 'Await `app.close()` or `node.close()` before the process exits.',
-    see: 'delivery.md#startup-and-shutdown',
+    see: '../guarantees.md#when-an-event-is-sent',
   },
 };

@@ -58,7 +58,7 @@ export class GwyhRecordBuilder<TData = unknown> {
 
   /**
    * Sets the key, such as an entity's id. The events of one instance with the same key run one at a time, in order.
-   * Events for a queue group, and requests, go to the same member for the same key. See docs/guides/ordering.md.
+   * Events for a queue group, and requests, go to the same member for the same key. See docs/guides/queue-groups.md#ordering-keys.
    *
    * `emit()` and `send()` fail with a GwyhOptionsError unless the key is a number, or a string of 1 to 127 bytes.
    */

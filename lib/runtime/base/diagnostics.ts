@@ -4,7 +4,7 @@ import type { EngineTransition, GapTransition, MemberEvent, NodeId, PathState } 
 import { describeValue } from './errors.js';
 import { maskKey } from './mask-key.js';
 
-/** What docs/reference/diagnostics.md lists. */
+/** What docs/reference/metrics.md#diagnostics-channels lists. */
 export type Transition =
   | EngineTransition
   | Readonly<

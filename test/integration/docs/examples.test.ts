@@ -3,12 +3,19 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { GENERATED_FILES } from './generated-files.js';
-import { asEsModule, fileNameOf, parsePages, quotedFileOf, ROOT } from '../../repository/docs/pages.js';
+import {
+  asEsModule,
+  fileNameOf,
+  parsePages,
+  quotedFileOf,
+  ROOT,
+  withLinkedExamples,
+} from '../../repository/docs/pages.js';
 
 // The API reference shows signatures, which are not modules.
 const pages = [...(await parsePages())].filter(([page]) => !page.startsWith(join('docs', 'reference', 'api')));
 const examples = pages.flatMap(([page, nodes]) =>
-  nodes
+  withLinkedExamples(page, nodes)
     .filter(({ lang, meta }) => (lang === 'ts' || lang === 'typescript') && !quotedFileOf(meta))
     .map(({ value, meta, position: { start } }) => ({
       // A block with a title keeps its name, so that others can import it.

@@ -8,7 +8,7 @@ import { GwyhClientProxy, GwyhModule } from '../../../lib/index.js';
 import { moduleOf, startCluster } from '../../unit/nest/applications.js';
 import { importExamples } from '../../slow/docs/import-examples.js';
 
-const { registerFilters } = await importExamples('docs/guides/from-tcp-or-rabbitmq.md');
+const { registerFilters } = await importExamples('docs/guides/migrating.md');
 
 /** The application's own filter. */
 @Catch()

@@ -12,7 +12,7 @@ const tcp = port => ({ transport: Transport.TCP, options: { host: '127.0.0.1', p
 const tcpClient = port => [ClientsModule.register([{ name: 'ROOMS', ...tcp(port) }])];
 const gwyhClient = seed => [root('gateway', seed), GwyhModule.registerClients([{ name: 'ROOMS', service: 'rooms' }])];
 
-/** The options of docs/guides/from-tcp-or-rabbitmq.md. */
+/** The options for TCP in docs/guides/migrating.md. */
 function root(service, seed?) {
   const peers = seed === undefined ? [] : [`127.0.0.1:${seed.get(GwyhNode).address.port}`];
   const options = { requests: true, inheritAppConfig: true, payloads: 'json', maxMessageBytes: '8MiB' };

@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { asEsModule, fileNameOf, parsePages, ROOT } from '../../repository/docs/pages.js';
+import { asEsModule, fileNameOf, parsePages, ROOT, withLinkedExamples } from '../../repository/docs/pages.js';
 import { freePorts } from '../../support/processes/free-ports.js';
 import { transpile } from '../../support/transpile.js';
 
@@ -57,7 +57,8 @@ async function installRecipe(folder) {
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   await run('npm', ['install', '--no-audit', '--no-fund', 'pg@8'], { cwd: folder });
   copyFileSync(join(import.meta.dirname, 'fixtures/outbox-app.mjs'), join(folder, 'main.js'));
-  const blocks = (await parsePages()).get('docs/guides/outbox.md');
+  const page = 'docs/guides/recipes.md';
+  const blocks = withLinkedExamples(page, (await parsePages()).get(page));
   for (const { meta, value } of blocks.filter(block => fileNameOf(block.meta))) {
     writeFileSync(join(folder, 'source.ts'), asEsModule(value).replace("'nestjs-gwyh'", "'../lib/index.js'"));
     transpile(join(folder, 'source.ts'), join(folder, `${fileNameOf(meta)}.js`));

@@ -22,7 +22,7 @@ const { name, exports, devDependencies: own } = manifest;
 
 /** What README.md, the licence and the types are allowed to come with. */
 const PACKED =
-  /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png|pv)|docs\/operations\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|d\.c?ts)|dist\/cjs\/package\.json)$/;
+  /^(package\.json|README\.md|LICENSE(\.md)?|docs\/(?!internals\/).+\.(md|svg|png)|docs\/(examples|operations\/deployment)\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|d\.c?ts)|dist\/cjs\/package\.json)$/;
 const MAX_FILES = 300;
 
 const { values, positionals } = parseArgs({

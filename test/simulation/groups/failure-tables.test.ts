@@ -1,4 +1,4 @@
-// The rows of "When something fails" in docs/guides/choosing.md, and of "Deploys and crashes" in queue-groups.md.
+// What docs/guarantees.md promises when something fails.
 import { Logger } from '@nestjs/common';
 import { MessagePattern } from '@nestjs/microservices';
 import { lastValueFrom, toArray } from 'rxjs';

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { gate, startPair } from '../../support/nodes/cache-cluster.js';
 import { importExamples } from './import-examples.js';
 
-const { FrameworkCache, ProductReader } = await importExamples('docs/guides/cache-recipes.md');
+const { FrameworkCache, ProductReader } = await importExamples('docs/guides/recipes.md');
 
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 

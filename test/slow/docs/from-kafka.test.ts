@@ -7,7 +7,7 @@ import { GwyhModule, GwyhRecordBuilder, OnGwyhUndelivered } from '../../../lib/i
 import { handler, moduleOf, startCluster } from '../../unit/nest/applications.js';
 import { importExamples } from './import-examples.js';
 
-const GUIDE = 'docs/guides/from-kafka.md';
+const GUIDE = 'docs/guides/migrating.md';
 const GROUPS = ['billing', 'mail'];
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
 

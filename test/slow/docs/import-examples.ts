@@ -1,12 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transpile } from '../../support/transpile.js';
-import { asEsModule, fileNameOf, parseMarkdown, ROOT } from '../../repository/docs/pages.js';
+import { asEsModule, fileNameOf, parseMarkdown, ROOT, withLinkedExamples } from '../../repository/docs/pages.js';
 
-/** Imports each code block of a page that has a file name, and returns all their exports. They use the library's source. */
+/** Imports a page's example files and its code blocks with a file name, and returns all their exports. They use the library's source. */
 export async function importExamples(page: string, edit = (text: string) => text) {
   const nodes = await parseMarkdown(edit(readFileSync(join(ROOT, page), 'utf8')));
-  const blocks = nodes.filter(({ meta }) => fileNameOf(meta));
+  const blocks = withLinkedExamples(page, nodes).filter(({ meta }) => fileNameOf(meta));
   const folder = mkdtempSync(join(ROOT, 'dist/examples-'));
   const outputOf = ({ meta }) => join(folder, `${fileNameOf(meta)}.js`);
   try {

@@ -1,14 +1,32 @@
 import { execSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, normalize } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { flatten, type MarkdownNode, PAGES, parseMarkdown, parsePages, ROOT } from '../../repository/docs/pages.js';
+import {
+  EXAMPLES,
+  flatten,
+  isForMaintainers,
+  type MarkdownNode,
+  PAGES,
+  parseMarkdown,
+  parsePages,
+  ROOT,
+} from '../../repository/docs/pages.js';
 
 const pages = await parsePages();
 
-// The pages are read in node_modules too, so a link may only lead to a file of the package.
+// The manual is read in node_modules too, so its links may only lead to files of the package.
 const packed = listPackedDocuments();
+
+/** The contents say of this one link that it works only in the repository. */
+const isEntryForMaintainers = (page: string, target: string) =>
+  page === join('docs', 'README.md') && target === join('docs', 'contributing.md');
+
+function canReach(page: string, target: string) {
+  const isInRepository = isForMaintainers(page) || isEntryForMaintainers(page, target);
+  return isInRepository ? existsSync(join(ROOT, target)) : packed.has(target);
+}
 
 /** Packs a copy without scripts, so that no version of npm runs "prepare" and replaces the build under other tests. */
 function listPackedDocuments() {
@@ -52,13 +70,13 @@ function brokenLinks(page: string, nodes: MarkdownNode[]) {
     .filter(url => {
       const [path, anchor] = url.split('#').map(decodeURIComponent);
       const target = path === '' ? page : join(dirname(page), path);
-      if (!packed.has(target)) return true;
+      if (!canReach(page, target)) return true;
       return anchor !== undefined && pages.has(target) && !anchorsOf(pages.get(target)!).has(anchor);
     });
 }
 
 describe('relative links', () => {
-  it.each(PAGES)('in %s lead to packed files and their headings', page => {
+  it.each(PAGES)('in %s lead to files that its reader has, and to their headings', page => {
     expect(brokenLinks(page, pages.get(page)!)).toEqual([]);
   });
 
@@ -70,15 +88,34 @@ describe('relative links', () => {
   });
 
   it('are reported when the file exists, but is not packed', async () => {
-    const nodes = await parseMarkdown('[a](lib/index.ts) [b](package.json)');
-    expect(brokenLinks('README.md', nodes)).toEqual(['lib/index.ts']);
+    const nodes = await parseMarkdown('[a](lib/index.ts) [b](package.json) [c](docs/internals/README.md)');
+    expect(brokenLinks('README.md', nodes)).toEqual(['lib/index.ts', 'docs/internals/README.md']);
   });
 
-  it('lead from the README to every page', () => {
+  it('lead from the README to every page and example file', () => {
     const reached = new Set(['README.md']);
     for (const page of reached) {
       for (const { url } of pages.get(page) ?? []) if (url) reached.add(join(dirname(page), url.split('#')[0]));
     }
-    expect(PAGES.filter(page => !reached.has(page))).toEqual([]);
+    const examples = readdirSync(join(ROOT, EXAMPLES)).map(name => join(EXAMPLES, name));
+    expect([...PAGES, ...examples].filter(file => !reached.has(file))).toEqual([]);
   });
+});
+
+it('the package has every page for users, and none for maintainers', () => {
+  expect(PAGES.filter(page => packed.has(page) === isForMaintainers(page))).toEqual([]);
+});
+
+function isAlive(url: string) {
+  const [path, anchor] = url.split('#');
+  const nodes = pages.get(normalize(path));
+  return nodes !== undefined && (anchor === undefined || anchorsOf(nodes).has(anchor));
+}
+
+it('the pages that comments and messages in lib name exist, with their headings', () => {
+  const named = readdirSync(join(ROOT, 'lib'), { recursive: true, encoding: 'utf8' })
+    .filter(file => /\.c?ts$/.test(file))
+    .flatMap(file => readFileSync(join(ROOT, 'lib', file), 'utf8').match(/\bdocs\/[\w/.-]+\.md(#[\w-]+)?/g) ?? []);
+  expect(named.length).toBeGreaterThan(0);
+  expect(named.filter(url => !isAlive(url))).toEqual([]);
 });

@@ -21,8 +21,8 @@ it("the migration page's module starts an application with feature modules and a
     // ConfigModule copies what it has validated.
     for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   });
-  const [, nodes] = [...(await parsePages())].find(([page]) => page.endsWith('from-redis-or-nats.md'));
-  const { value } = nodes.find(({ lang }) => lang === 'ts');
+  const [, nodes] = [...(await parsePages())].find(([page]) => page.endsWith('migrating.md'));
+  const { value } = nodes.find(node => node.lang === 'ts' && node.value.includes('class GossipModule'));
   writeFileSync(join(directory, 'source.ts'), value.replace("'nestjs-gwyh'", "'../../lib/index.js'"));
   transpile(join(directory, 'source.ts'), join(directory, 'module.js'));
   const { GossipModule } = await import(join(directory, 'module.js'));

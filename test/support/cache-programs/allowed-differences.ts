@@ -2,7 +2,7 @@ import { FOREIGN_VALUE } from './database.js';
 import { TRAVEL_MS } from './run.js';
 
 const GUIDE = 'guides/cache.md';
-const TRANSACTIONS = 'reference/cache-transactions.md';
+const TRANSACTIONS = 'guides/orms.md';
 
 const refreshes = run => run.program.options.staleMs > 0;
 const isUnfollowed = ({ transaction }) => transaction?.isFollowed === false;

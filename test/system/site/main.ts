@@ -18,6 +18,15 @@ const SEARCHES = {
   'load shedding': '/guides/requests.html',
   Kubernetes: '/operations/deployment.html',
   TypeORM: '/guides/orms.html',
+  'thundering herd': '/guides/cache.html',
+  'negative caching': '/guides/cache.html',
+  'multi-tenant': '/guides/cache.html',
+  Sequelize: '/guides/orms.html',
+  Fastify: '/guides/installation.html',
+  Fargate: '/operations/deployment.html',
+  Heroku: '/operations/deployment.html',
+  'rate limiting': '/guides/migrating.html',
+  crash: '/guarantees.html',
   GWYH_REQUEST_OVERLOADED: '/reference/warnings.html',
 };
 

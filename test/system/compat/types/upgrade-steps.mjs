@@ -2,7 +2,7 @@ import { isAtLeast } from '../installations.mjs';
 
 /**
  * The problems that code for a release may have, because release 0.2.0 introduced them and its own users depend on the
- * new form. docs/reference/older-releases.md has a step for each.
+ * new form. docs/upgrading.md has a step for each.
  */
 const ACCEPTED_PROBLEMS = {
   '0.1.0': [
