@@ -38,7 +38,8 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
     remedy:
       "Take the id from the method's arguments, await promises, and use an object's properties or `JSON.stringify()`. " +
       'In `@GwyhCached()`, `tags` receives the result and then the arguments. In `@GwyhInvalidates()`, it receives ' +
-      'only the arguments. If an optional argument is the cause, give it a default or mute this code.',
+      'only the arguments. If an optional argument is the cause, give it a default in the `key` function, or mute ' +
+      'this code.',
   },
   GWYH_CACHE_KEY_INHERITED: {
     cause:

@@ -21,7 +21,10 @@ import { type Call, decorateMethod, type Method } from './method-decoration.js';
  * @publicApi
  */
 export interface GwyhCachedOptions<Args extends unknown[] = any[]> extends Omit<WrapOptions, 'tags'> {
-  /** The key, or a function of the method's arguments that returns it. All methods share one set of keys. */
+  /**
+   * The key, or a function of the method's arguments that returns it. The function does not get the method's default
+   * values. All methods share one set of keys.
+   */
   key: string | ((this: any, ...args: Args) => string);
   /** Names by which the entry can be invalidated, or a function of the result and the arguments that returns them. */
   tags?: readonly string[] | ((this: any, value: any, ...args: any[]) => readonly string[]);

@@ -17,31 +17,48 @@ function growsAtMost(ratio: number, margin: number): Rule['allows'] {
 }
 
 const RULES = {
+  /** Deliveries that were due and did not happen. */
   lost: { title: 'lost', allows: growsAtMost(1, 0), countsEverySeed: true },
+  /** Losses without an error, a count in the emitter's metrics or `missed`. */
   lostSilently: { title: 'silently', allows: growsAtMost(1, 0), countsEverySeed: true },
+  /** Events that a new service neither handled nor reported, although they were 15 s old at their emitter's kill. */
   lostAtNewService: { title: 'silently, new service', allows: growsAtMost(1, 0), countsEverySeed: true },
   duplicates: { title: 'duplicates', allows: after => after === 0, countsEverySeed: true, isForbidden: true },
   swaps: { title: 'swaps', allows: after => after === 0, countsEverySeed: true, isForbidden: true },
+  /** Runs of a job beyond those that its errors call for. */
   reruns: { title: 'reruns', allows: growsAtMost(1.25, 1) },
   failedEmits: { title: 'failed emits', allows: growsAtMost(1.25, 1) },
+  /** From the call until the handler starts, the cache drops the entry or the reply arrives. */
   p50Ms: { title: 'p50 ms', allows: growsAtMost(1.25, 2) },
   p99Ms: { title: 'p99 ms', allows: growsAtMost(1.25, 5) },
+  /** Generated scenarios leave slow listeners and jobs out of p50 and p99. A job counts until its end. */
   slowP99Ms: { title: 'slow p99 ms', allows: growsAtMost(1.25, 5) },
   jobP99Ms: { title: 'job p99 ms', allows: growsAtMost(1.25, 5) },
+  /** The mean time in `emit()` or `invalidate()`. */
   emitMs: { title: 'emit ms', allows: growsAtMost(1.25, 1) },
+  /** The longest `close()` of a replaced instance or a script, until its end or the kill. */
   closeMs: { title: 'close ms', allows: growsAtMost(1.25, 100) },
+  /** From the end of a shortage of CPU until the last delivery that took over a second. */
   recoveryMs: { title: 'recovery ms', allows: growsAtMost(1.25, 2_000) },
+  /** What all nodes send, until a second after the last delivery. */
   bytes: { title: 'bytes', allows: growsAtMost(1.25, 10_000) },
   zoneBytes: { title: 'between zones', allows: growsAtMost(1.25, 10_000) },
   datagrams: { title: 'datagrams', allows: growsAtMost(1.25, 100) },
   warnings: { title: 'warnings', allows: growsAtMost(1.25, 0) },
+  /** How often instances without slow handlers raised `missed`, except once for a late join. */
   missed: { title: 'missed', allows: growsAtMost(1.25, 0) },
+  /** Deliveries by the time of the last call. */
   delivered: { title: 'delivered', allows: (after, before = 0) => after >= 0.75 * before, isHigherBetter: true },
+  /** Calls of a loader after the caches were warmed. */
   loads: { title: 'loads', allows: growsAtMost(1.25, 10) },
   failedReads: { title: 'failed reads', allows: growsAtMost(1.25, 2) },
+  /** The longest time after a commit at which a read gave the old value. */
   stalenessMs: { title: 'staleness ms', allows: growsAtMost(1.25, 500), countsEverySeed: true },
+  /** 1 if `verify` did not report the forgotten invalidation. */
   hiddenMistakes: { title: 'hidden mistakes', allows: growsAtMost(1, 0) },
+  /** Old values that are read after their invalidation has had time to arrive. */
   staleReads: { title: 'stale reads', allows: after => after === 0, countsEverySeed: true },
+  /** Events that were neither handled nor reported within 15 s. */
   silentlyLate: { title: 'silently late', allows: after => after === 0, countsEverySeed: true },
   finishedJobs: {
     title: 'finished jobs',
@@ -49,6 +66,7 @@ const RULES = {
     isHigherBetter: true,
     countsEverySeed: true,
   },
+  /** How much the offered load differs from the undisturbed run, 10 to 14 s after the disturbance. */
   loadChange: { title: 'load change %', allows: after => after <= MAX_LOAD_CHANGE, countsEverySeed: true },
 } satisfies Record<string, Rule>;
 
