@@ -18,6 +18,9 @@ export class EarlyInvalidations {
   /** `sent`: the running code has just sent them, so its further messages need no others. */
   private state: 'due' | 'sent' | 'closed' = 'due';
   private allowance = FIRST_ALLOWANCE;
+  private hasAwaited = false;
+  /** Whether the call may have committed something outside its open transaction, since it last sent them. */
+  private mayHaveCommitted = false;
 
   /** @param send must not throw. */
   constructor(
@@ -26,11 +29,18 @@ export class EarlyInvalidations {
     private readonly send: (invalidation: Invalidation) => void,
   ) {
     countOpenCalls(node, 1);
+    void Promise.resolve().then(() => (this.hasAwaited = true));
   }
 
-  beforeMessage(): void {
-    if (this.state !== 'due') return;
+  /** Call when a transaction begins or ends within the call. */
+  noteTransaction(): void {
+    this.mayHaveCommitted = this.hasAwaited;
+  }
+
+  beforeMessage(isBeforeCommit: boolean): void {
+    if (this.state !== 'due' || (isBeforeCommit && !this.mayHaveCommitted)) return;
     this.state = 'sent';
+    this.mayHaveCommitted = false;
     // After an `await`, the method may have written again.
     void Promise.resolve().then(() => {
       if (this.state === 'sent') this.state = 'due';
@@ -58,5 +68,8 @@ function countOpenCalls(node: GwyhNode, change: 1 | -1): void {
 
 function beforeMessage(node: GwyhNode, namespace: string | undefined): void {
   if (namespace === CACHE_NAMESPACE || node.isClosed) return;
-  for (const { early } of currentScope(node).writes) early?.beforeMessage();
+  const { writes, transaction, isOrmCode } = currentScope(node);
+  // An ORM's own code runs the hooks that follow a commit, and the callback of `cache.transaction()` commits by itself.
+  const isBeforeCommit = !isOrmCode && transaction?.running?.traits.isOrmMethod === true;
+  for (const { early } of writes) early?.beforeMessage(isBeforeCommit);
 }

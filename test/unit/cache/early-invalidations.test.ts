@@ -61,11 +61,24 @@ class Prices {
   }
 }
 
+/** Like an ORM, it runs hooks after the commit. */
+class Database {
+  async transaction(work, { afterCommit } = {}) {
+    await work();
+    await afterCommit?.();
+  }
+}
+
 let cluster, writer, others;
 
 beforeAll(async () => {
-  const imports = [GwyhModule.forRoot({ requests: true, service: 'shop' }), GwyhCacheModule.forRoot()];
-  cluster = await createTestCluster(3, () => Test.createTestingModule({ imports, controllers: [Prices] }).compile());
+  const imports = [
+    GwyhModule.forRoot({ requests: true, service: 'shop' }),
+    GwyhCacheModule.forRoot({ transactions: [Database], commitLagMs: 0 }),
+  ];
+  cluster = await createTestCluster(3, () =>
+    Test.createTestingModule({ imports, controllers: [Prices], providers: [Database] }).compile(),
+  );
   [writer, ...others] = cluster.apps.map(app => {
     const [node, prices] = [app.get(GwyhNode), app.get(Prices)];
     const pubSub = new GwyhPubSub(node);
@@ -74,7 +87,7 @@ beforeAll(async () => {
     void pubSub.subscribe('changed', prices.read);
     node.channel('news').onBroadcast(prices.read);
     node.serve('read', () => prices.read().then(() => BYTES));
-    return { node, prices, pubSub, io, client: app.get(GwyhClientProxy) };
+    return { node, prices, pubSub, io, client: app.get(GwyhClientProxy), db: app.get(Database) };
   });
   await cluster.settle();
 });
@@ -208,5 +221,35 @@ describe('the cost of a write method', () => {
       for (let i = 0; i < messages; i++) await channel.broadcast(BYTES);
     };
     expect(await costOf(sendAll, keys)).toBe((preceded + 1) * keyCount);
+  });
+});
+
+const nothing = async () => {};
+
+async function emitProgress() {
+  for (let row = 0; row < 5; row++) await emit();
+}
+
+describe("an ORM's transaction", () => {
+  it('sends no early invalidation before its commit', async () => {
+    expect(await costOf(() => writer.db.transaction(emitProgress))).toBe(await costOf(nothing));
+    await writer.db.transaction(async () => expect(await costOf(emitProgress)).toBe(await costOf(nothing)));
+  });
+
+  it('sends one if the method may have written before it', async () => {
+    const work = () => nothing().then(() => writer.db.transaction(emitProgress));
+    expect(await costOf(work)).toBe((await costOf(nothing)) + 1);
+  });
+
+  it.each([
+    ['from a hook after its commit', (db, send) => db.transaction(nothing, { afterCommit: send })],
+    ['after its end', (db, send) => db.transaction(nothing).then(send)],
+    [
+      'after an inner one, which may be independent',
+      (db, send) => db.transaction(() => db.transaction(nothing).then(send)),
+    ],
+  ])('invalidates before a message %s', async (_when, run) => {
+    await writer.prices.change(() => run(writer.db, () => emit().then(() => cluster.settle())));
+    expect(new Set(seen)).toEqual(new Set([price]));
   });
 });
