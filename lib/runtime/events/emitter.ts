@@ -95,7 +95,7 @@ export class Emitter {
     }
     if (pattern !== undefined) parts.meters.emitted(pattern).countBroadcast();
     if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
-      this.countUnwanted(groupPattern, routedAs, zones);
+      this.countUnwanted(audience.lane.name, groupPattern, routedAs, zones);
     wait = afterBoth(wait, this.checkListeners(addressing, isGossiped, payload.length, now));
     if (parts.settings.deliverToSelf)
       wait = afterBoth(wait, parts.handlerScheduler.whenCaughtUp(parts.messenger.self.id));
@@ -112,7 +112,7 @@ export class Emitter {
     const { now } = this.parts.engine;
     const { topic, audience } = this.address(zones, routedAs, now);
     this.direct.batcher.add(audience, topic, payload, 0, pattern);
-    if (!audience.isWanted) this.countUnwanted(pattern, routedAs, zones);
+    if (!audience.isWanted) this.countUnwanted(audience.lane.name, pattern, routedAs, zones);
     return this.groups.emit(pattern, topic, payload);
   }
 
@@ -169,12 +169,16 @@ export class Emitter {
     return wait;
   }
 
-  private countUnwanted(pattern?: string, routedAs?: string, zones?: readonly string[]): void {
+  private countUnwanted(lane: string, pattern?: string, routedAs?: string, zones?: readonly string[]): void {
     if (pattern !== undefined && this.groups.hasGroups(pattern, zones?.slice())) return;
     const { engine, interest, joinState, unhandled, undelivered, directory } = this.parts;
     if (!engine.hasLink) {
-      undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
-      const isNoLoss = joinState.isOnlyInstance(engine) && this.hasOwnListener(routedAs, zones);
+      const isOnlyInstance = joinState.isOnlyInstance(engine);
+      undelivered.haveOthersLeft = isOnlyInstance && joinState.hasJoined;
+      // What this node listens to was meant for its replicas, and none of them runs.
+      const isForReplicas = undelivered.haveOthersLeft && interest.of(lane)?.matches(routedAs) === true;
+      const isNoLoss = isForReplicas || (isOnlyInstance && this.hasOwnListener(routedAs, zones));
+      undelivered.hasSkippedOwnHandler ||= !isNoLoss && this.skipsOwnHandler(routedAs, zones);
       if (isNoLoss) engine.counters.countUndelivered(1);
       else this.direct.countUndelivered(1);
     } else if (pattern !== undefined && this.skipsOwnHandler(routedAs, zones)) {

@@ -21,24 +21,36 @@ async function startInstance(settings) {
   return { child, address, product: `${listening}/products/chair`, readLog: () => log };
 }
 
-it('the sample application logs no warning from its start to its shutdown', async () => {
+async function stop({ child, readLog }) {
+  child.kill('SIGTERM');
+  await once(child, 'close');
+  expect(warningsIn(readLog())).toEqual([]);
+}
+
+it('the sample application logs no warning from its start to its shutdown, also while one of two replicas restarts', async () => {
   const CATALOGUE_DIR = mkdtempSync(join(tmpdir(), 'gwyh-sample-'));
   onTestFinished(() => rmSync(CATALOGUE_DIR, { recursive: true }));
   const settings = { CATALOGUE_DIR, GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}` };
   const first = await startInstance({ ...settings, GWYH_PEERS: '[]' });
-  const second = await startInstance({ ...settings, GWYH_PEERS: first.address });
+  const startSecond = () => startInstance({ ...settings, GWYH_PEERS: first.address });
+  let second = await startSecond();
   await sleep(SETUP_CHECKED_MS);
 
   const read = async () => (await fetch(second.product)).text();
-  for (const priceCents of [1_234, 5_678]) {
+  const write = priceCents => {
     const body = JSON.stringify({ name: 'Chair', priceCents });
-    await fetch(first.product, { method: 'PUT', headers: { 'content-type': 'application/json' }, body });
+    return fetch(first.product, { method: 'PUT', headers: { 'content-type': 'application/json' }, body });
+  };
+  for (const priceCents of [1_234, 5_678]) {
+    await write(priceCents);
     await expect.poll(read, { timeout: 20_000 }).toContain(`"priceCents":${priceCents}`);
   }
 
-  for (const { child, readLog } of [second, first]) {
-    child.kill('SIGTERM');
-    await once(child, 'close');
-    expect(warningsIn(readLog())).toEqual([]);
-  }
+  await stop(second);
+  await write(9_012);
+  second = await startSecond();
+  await expect.poll(read, { timeout: 20_000 }).toContain('"priceCents":9012');
+
+  await stop(second);
+  await stop(first);
 });

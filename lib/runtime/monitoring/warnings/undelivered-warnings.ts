@@ -7,6 +7,8 @@ import type { Log } from '../../base/log.js';
 export class UndeliveredWarnings {
   /** Whether an event since the last line has a handler on this node, which did not get it. */
   hasSkippedOwnHandler = false;
+  /** Whether the latest event was sent after all other instances had shut down. */
+  haveOthersLeft = false;
   private isQuiet = false;
   private count = 0;
 
@@ -25,14 +27,16 @@ export class UndeliveredWarnings {
     const hint = this.hasSkippedOwnHandler
       ? ' To run the handlers of this instance too, set "deliverToSelf" to true.'
       : '';
+    const cause = this.haveOthersLeft
+      ? 'all of them had shut down. Keep a replica of each service running, or use a queue group.'
+      : 'none confirmed receipt. If other instances are running, check "peers", "keys" and the network.';
     this.hasSkippedOwnHandler = false;
     this.count = 0;
     this.isQuiet = false;
     if (count === 0) return;
     this.logger.warn(
       'GWYH_EVENT_NOT_CONFIRMED',
-      `${count === 1 ? '1 event was' : `${count} events were`} not delivered to other instances: none confirmed receipt. ` +
-        `If other instances are running, check "peers", "keys" and the network.${hint}`,
+      `${count === 1 ? '1 event was' : `${count} events were`} not delivered to other instances: ${cause}${hint}`,
     );
   }
 }
