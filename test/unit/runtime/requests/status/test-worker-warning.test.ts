@@ -16,7 +16,9 @@ function countWarnings(options = {}, member = {}) {
     return () => listeners.delete(listener);
   });
   const lines = [];
-  const node = new GwyhNode({ logger: { log() {}, warn: line => lines.push(line), error() {} }, ...options });
+  vi.spyOn(console, 'warn').mockImplementation(line => lines.push(line));
+  // The logger of Nest's testing module drops warnings too.
+  const node = new GwyhNode({ logger: { log() {}, warn() {}, error() {} }, ...options });
   for (const id of [`${node.id}-a`, `${node.id}-b`]) {
     for (const listener of listeners) listener({ id, zone: 'default', tags: {}, ...member });
   }
