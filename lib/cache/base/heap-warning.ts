@@ -8,10 +8,15 @@ const MIB = 2 ** 20;
 /** The part of the heap limit that the entries may take. The limit includes the young generation, where none stays. */
 const HEAP_SHARE = 1 / 4;
 
+/** No usable heap limit is reached below this size. The limit is not read until then, because on Bun that walks the heap. */
+const MIN_THRESHOLD = 8 * MIB;
+
 const STORES_PER_CHECK = 16;
 
-/** The entries are sampled again once this part of them is new, or the heap has grown by this part of its limit. */
-const RESAMPLE_SHARE = 1 / 10;
+/** The entries are sampled again when their number has grown by this factor, or when this many of them are new. */
+const GROWTH = 1.25;
+const NEW_SHARE = 1 / 10;
+const MIN_NEW_ENTRIES = 128;
 
 /** No further value is measured once a sample has visited this many objects, because it blocks the event loop. */
 const MAX_OBJECTS = 50_000;
@@ -23,11 +28,13 @@ const ENTRIES_PER_SAMPLE = 100;
 /** A value is measured up to this multiple of the average size that draws the warning, which bounds the work. */
 const MAX_SIZE_FACTOR = 4;
 
-/** Warns once if the entries of a cache without `maxBytes` fill much of the heap. Reads no value while the heap is small. */
+/** Warns once if the entries of a cache without `maxBytes` take much memory, in the heap or in Buffers. */
 export class HeapWarning<Row extends Tagged> {
   private isWatching: boolean;
   private storesSinceSample = 0;
-  private highestSampledHeap = 0;
+  /** The estimate at which the heap's statistics are read next, bytes. */
+  private threshold = MIN_THRESHOLD;
+  private sampledSize = 0;
   private sampledObjects = 0;
   private readonly logger: Log;
 
@@ -42,17 +49,22 @@ export class HeapWarning<Row extends Tagged> {
 
   recordStored(): void {
     if (!this.isWatching || ++this.storesSinceSample % STORES_PER_CHECK !== 0) return;
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-    const threshold = HEAP_SHARE * limit;
-    if (used < threshold) return;
+    const { size } = this.table;
     // An expensive sample is repeated less often, so that each store pays for one object at most.
-    const hasNewEntries = this.storesSinceSample >= Math.max(RESAMPLE_SHARE * this.table.size, this.sampledObjects);
-    const hasGrown = used >= this.highestSampledHeap + RESAMPLE_SHARE * limit;
-    if (!hasNewEntries && !hasGrown) return;
+    const hasNewEntries = this.storesSinceSample >= Math.max(MIN_NEW_ENTRIES, NEW_SHARE * size, this.sampledObjects);
+    if (!hasNewEntries && size < GROWTH * this.sampledSize) return;
     this.storesSinceSample = 0;
-    this.highestSampledHeap = Math.max(this.highestSampledHeap, used);
-    const bytes = this.estimateTotal(threshold);
-    if (bytes >= threshold) this.warn(Math.min(bytes, used), limit);
+    this.sampledSize = size;
+    if (this.estimateTotal(this.threshold) >= this.threshold) this.compareWithHeap();
+  }
+
+  private compareWithHeap(): void {
+    const { used_heap_size: used, external_memory: external, heap_size_limit: limit } = getHeapStatistics();
+    const estimate = this.estimateTotal(HEAP_SHARE * limit);
+    // The estimate counts a string once for each entry that shares it.
+    const bytes = Math.min(estimate, used + external);
+    if (bytes >= HEAP_SHARE * limit) this.warn(bytes, limit);
+    else this.threshold = estimate < HEAP_SHARE * limit ? HEAP_SHARE * limit : GROWTH * estimate;
   }
 
   private estimateTotal(threshold: number): number {
