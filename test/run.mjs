@@ -23,6 +23,7 @@ const SCRIPTS = {
     callbacks: [npm('build'), node('test/system/callbacks/main.mjs')],
     conformance: [node('test/system/conformance/main.mjs')],
     nest: [node('test/system/nest/main.mjs')],
+    'cache-manager': [npm('build'), node('test/system/cache-manager/main.mjs')],
     'nest-new': [npm('build'), node('test/release/nest-new/main.mjs')],
     runtimes: [npm('build'), node('test/release/runtimes/main.mjs')],
     orm: [npm('build'), node('test/system/orm/main.mjs')],

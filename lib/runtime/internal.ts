@@ -97,6 +97,7 @@ export { InFlight } from './handlers/backlog/in-flight.js';
 export type { TimeSlice } from './handlers/scheduling/time-slice.js';
 
 // Statistics
+export { warnAtExit } from './monitoring/warnings/exit-warning.js';
 export type { Meter } from './monitoring/statistics/meter.js';
 export type { Listing } from './monitoring/statistics/meters.js';
 export { type Definition, NODE_METRICS } from './monitoring/statistics/node-metrics.js';
@@ -105,6 +106,7 @@ export { type Definition, NODE_METRICS } from './monitoring/statistics/node-metr
 export type { BeginEnclosure, HandlerEnclosure, HandlerEnding } from './base/handler-enclosure.js';
 export {
   noteOptionsProvider,
+  noteSetup,
   type OptionsProvider,
   optionsProviders,
   takeOptionsProviders,

@@ -3,12 +3,16 @@ import type { Entries } from './entry.js';
 export const CACHE_WARNINGS: Entries<'CACHE'> = {
   GWYH_CACHE_ORM_UNLISTED: {
     cause:
-      'The application uses TypeORM, Prisma, Drizzle, MikroORM or Mongoose, but the cache has neither ' +
+      'The application uses TypeORM, Prisma, Drizzle, MikroORM, Mongoose or Sequelize, but the cache has neither ' +
       '`transactions` nor `commitLagMs`. A read before a commit can keep a stale row cached until its TTL ends.',
     remedy:
       'List the ORM in the `transactions` option of `GwyhCacheModule`. If no transaction writes cached rows, ' +
       'confirm that with `transactions: []`.',
     see: '../guides/orms.md',
+  },
+  GWYH_CACHE_REQUEST_SCOPED: {
+    cause: "The cache's options depend on a request-scoped provider, so each request gets an empty cache.",
+    remedy: 'Inject only singletons into the factory or class of `GwyhCacheModule.forRootAsync()`.',
   },
   GWYH_CACHE_IMPORTED_TWICE: {
     cause:
@@ -33,13 +37,16 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   },
   GWYH_CACHE_KEY_UNDEFINED: {
     cause:
-      'A key or tag contains `undefined`, or text such as `[object Object]`. Different calls may then share an entry, ' +
-      "and invalidations may miss the intended entry. A common cause is `keysOf` on an ORM's result that has no id.",
+      'A key or tag contains `undefined`. That is harmless for an optional argument. Otherwise, different calls may ' +
+      "share an entry, and invalidations may miss theirs. A common cause is `keysOf` on an ORM's result that has no id.",
     remedy:
-      "Take the id from the method's arguments, await promises, and use an object's properties or `JSON.stringify()`. " +
-      'In `@GwyhCached()`, `tags` receives the result and then the arguments. In `@GwyhInvalidates()`, it receives ' +
-      'only the arguments. If an optional argument is the cause, give it a default in the `key` function, or mute ' +
-      'this code.',
+      "Take the id from the method's arguments. In `@GwyhCached()`, `tags` receives the result and then the " +
+      'arguments. In `@GwyhInvalidates()`, it receives only the arguments. Give an optional argument a default in ' +
+      'the `key` function, or mute this code.',
+  },
+  GWYH_CACHE_KEY_OBJECT: {
+    cause: 'A key or tag contains text such as `[object Object]`, so different calls share an entry.',
+    remedy: "Use the object's properties or `JSON.stringify()`, and await promises.",
   },
   GWYH_CACHE_KEY_INHERITED: {
     cause:

@@ -3,9 +3,16 @@ import type { Entries } from './entry.js';
 export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
   GWYH_SHUTDOWN_HOOKS_DISABLED: {
     cause:
-      'The application serves HTTP and has a cluster key, but nothing listens for SIGTERM. Each deploy looks like a ' +
-      'crash to the other instances, and the last events and invalidations can be lost.',
+      'An HTTP application or a microservice has a cluster key, but nothing listens for SIGTERM. Each deploy looks ' +
+      'like a crash: the last events and invalidations can be lost, the caches of the other instances expire their ' +
+      'entries early, and loads roughly double for some minutes.',
     remedy: 'Call `app.enableShutdownHooks()` in `main.ts`, or call `app.close()` in your own signal handler.',
+  },
+  GWYH_SHUTDOWN_INTERRUPTED: {
+    cause:
+      'The process exited during its shutdown, while handlers were running. This warning goes to stderr instead of ' +
+      'the logger.',
+    remedy: 'Remove `process.exit()` from other SIGTERM listeners. Flush traces in `onApplicationShutdown()`.',
   },
   GWYH_SHUTDOWN_HANDLERS_RUNNING: {
     cause:

@@ -51,7 +51,7 @@ export class GwyhCacheNamespace {
   /** Whether `wrap()` would return a cached value now. */
   has(key: string): boolean {
     const isHit = this.storage.has(slotOf(this.path, checkString('key', key)), idOf(this.path, key));
-    if (!isHit) this.storage.names.check('key', key);
+    if (!isHit) this.storage.names.check('read', 'key', key);
     return isHit;
   }
 
@@ -63,13 +63,13 @@ export class GwyhCacheNamespace {
    * With `confirm`, resolves when every live member has dropped the key, or rejects with a GwyhUnconfirmedError.
    */
   async invalidate(key: string, options?: InvalidateOptions): Promise<void> {
-    this.storage.names.check('key', checkString('key', key));
+    this.storage.names.check('invalidation', 'key', checkString('key', key));
     await this.publish({ kind: 'key', id: idOf(this.path, key) }, options);
   }
 
   /** Like `invalidate()`, for the entries of this namespace that have the tag. */
   async invalidateTag(tag: string, options?: InvalidateOptions): Promise<void> {
-    this.storage.names.check('tag', checkString('tag', tag));
+    this.storage.names.check('invalidation', 'tag', checkString('tag', tag));
     await this.publish({ kind: 'tag', id: idOf(this.path, tag) }, options);
   }
 

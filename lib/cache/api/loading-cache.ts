@@ -226,7 +226,7 @@ export class LoadingCache implements Subscriber, LoadParts {
     readSequence: number | undefined,
   ): Promise<LoadOutcome> {
     const { read, scope } = reader;
-    this.names.check('key', read.key);
+    this.names.check('read', 'key', read.key);
     if (!this.client.canFill()) return loadAlone(this, read, scope, isWriter ? 'writer' : 'bypass');
     if (!isWriter && scope.transaction === undefined)
       return isChecked ? this.loads.loadOwn(read, scope) : this.loads.load(reader, readSequence);

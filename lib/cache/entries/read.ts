@@ -41,7 +41,7 @@ export function parseRead(
   const { tags = [], inherit = true, revive, ...own } = parseOptions(options, WRAP_OPTIONS);
   const path = paths.at(-1) ?? '';
   const idsOf = (names: readonly string[]): string[] => {
-    for (const name of names) cache.names.check('tag', name);
+    for (const name of names) cache.names.check('read', 'tag', name);
     return names.map(name => idOf(path, name));
   };
   const isComputed = typeof tags === 'function';

@@ -62,6 +62,8 @@ interface Entry extends Written {
 export class KeyvEntries implements Subscriber {
   readonly topic = 'keyv';
   namespace: string | undefined;
+  /** What Keyv puts before each key if it has no namespace. */
+  defaultPrefix = '';
   onFirstHit: (() => void) | undefined;
   onFirstMissOrSet: (() => void) | undefined;
   private readonly entries: ExpiringTable<Entry>;
@@ -156,7 +158,7 @@ export class KeyvEntries implements Subscriber {
 
   async delete(key: string): Promise<boolean> {
     const id = idOf(this.path, key);
-    this.names.check('key', this.withoutNamespace(key));
+    this.names.check('invalidation', 'key', this.withoutNamespace(key));
     const entry = this.findHeld(id);
     if (entry !== undefined) entry.isOverwritten = true;
     await this.client.invalidate({ kind: 'key', id });
@@ -288,13 +290,14 @@ export class KeyvEntries implements Subscriber {
     this.onFirstMissOrSet?.();
     this.onFirstMissOrSet = undefined;
     // The key of CacheInterceptor is a URL, which the client has built. `trackBy()` often adds a prefix to it.
-    this.names.check('key', name.split(/(?:^|[: ])\//, 1)[0]!);
+    this.names.check('read', 'key', name.split(/(?:^|[: ])\//, 1)[0]!);
   }
 
   /** The key as the application has written it. Keyv passes on a key that is no string, if it adds no namespace. */
   private withoutNamespace(key: string): string {
     const text = String(key);
-    return this.namespace && text.startsWith(`${this.namespace}:`) ? text.slice(this.namespace.length + 1) : text;
+    const prefix = this.namespace ? `${this.namespace}:` : this.defaultPrefix;
+    return text.startsWith(prefix) ? text.slice(prefix.length) : text;
   }
 
   private countFill(isStored: boolean): void {

@@ -82,6 +82,8 @@ export class GwyhKeyvStore extends EventEmitter {
         return ITERABLE_DIALECT;
       },
     });
+    // Keyv 4 and 5.0 do not know that dialect, and search this instead. They spell out a namespace that is undefined.
+    Object.defineProperty(settings, 'url', { get: () => (this.entries.defaultPrefix = 'undefined:') });
     Object.defineProperty(this, KEYV_STORE, { value: true });
     return new Proxy(this, {
       // CacheModule tests for a Keyv with `in`, and wraps what fails the test.
@@ -200,7 +202,9 @@ export class GwyhKeyvStore extends EventEmitter {
     // A subclass with `get(key)` drops the `raw` option of cache-manager, and expects serialized values.
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';
-      this.keyv.ttl = this.entries.parseTtl(findModuleTtl(node, this));
+      this.keyv.ttl = this.entries.parseTtl(findModuleOption(node, this, 'ttl'));
+      this.namespace ||= findModuleOption(node, this, 'namespace')?.toString();
+      this.keyv.namespace = this.namespace;
       this.owesTtlWarning = cacheInternalsOf(node).listProviders === undefined;
       this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
     }
@@ -222,12 +226,16 @@ export class GwyhKeyvStore extends EventEmitter {
   }
 }
 
-/** CacheModule gives its `ttl` only to a Keyv that it creates, so this looks for the options that list the store. */
-function findModuleTtl(node: GwyhNode, store: GwyhKeyvStore): number | string | undefined {
+/** CacheModule may give these only to a Keyv that it creates, so this looks for the options that list the store. */
+function findModuleOption(
+  node: GwyhNode,
+  store: GwyhKeyvStore,
+  name: 'ttl' | 'namespace',
+): number | string | undefined {
   for (const provider of cacheInternalsOf(node).listProviders?.() ?? []) {
     if (!storesOf(provider).some(each => isProxyOf(each, store))) continue;
-    const { ttl } = provider as { ttl?: unknown };
-    if (typeof ttl === 'number' || typeof ttl === 'string') return ttl;
+    const value = (provider as Record<string, unknown>)[name];
+    if (typeof value === 'number' || typeof value === 'string') return value;
   }
   return undefined;
 }

@@ -1,5 +1,5 @@
 import { GwyhError } from '../../runtime/index.js';
-import { optionsProviders } from '../../runtime/internal.js';
+import { noteSetup, optionsProviders } from '../../runtime/internal.js';
 import { isOptionsDependency } from './options-dependencies.js';
 import { GwyhCache } from '../api/gwyh-cache.js';
 import { isWithoutCache } from './without-cache.js';
@@ -106,6 +106,7 @@ export function decorateMethod(
 }
 
 function injectCache(prototype: object): void {
+  noteSetup({ hasCacheDecorator: true });
   // The same class may also be in a testing module, where `useMocker()` supplies only what a class injects.
   const isLate = (): boolean =>
     isOptionsDependency(prototype.constructor) && optionsProviders.lookup?.mayDeadlock(GwyhCache) === true;

@@ -58,6 +58,18 @@ export function providerInstances(modules: ModulesContainer): unknown[] {
   return [...modules.values()].flatMap(({ providers }) => [...providers.values()].map(({ instance }) => instance));
 }
 
+export function tokenOf(modules: ModulesContainer, instance: unknown): unknown {
+  return wrappersOf(modules).find(wrapper => wrapper.instance === instance)?.token;
+}
+
+/** Whether a factory with this mark runs for each request. A durable one does not. */
+export function isCreatedPerRequest(modules: ModulesContainer, mark: symbol): boolean {
+  return wrappersOf(modules).some(
+    each =>
+      Object.hasOwn(each.metatype ?? {}, mark) && !each.isDependencyTreeStatic() && !each.isDependencyTreeDurable(),
+  );
+}
+
 export function singletonsWithToken(modules: ModulesContainer, token: unknown): unknown[] {
   return wrappersOf(modules)
     .filter(wrapper => wrapper.token === token && !wrapper.isTransient && wrapper.isDependencyTreeStatic())

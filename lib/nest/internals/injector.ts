@@ -9,13 +9,14 @@ type Method = (this: Injector, wrapper: InstanceWrapper, module: Module, ...rest
 /** Each reads the properties of a class before its first `await`. Older versions of Nest have only the first. */
 const METHODS = ['resolveProperties', 'lookupSkippedProperties', 'lookupSkippedProviderDependencies'];
 
-/**
- * Returns `LateLookup.mayDeadlock()`. Wraps the injector, because the metadata of a class is not told for which
- * application it is read. In doubt the answer is true, which cannot make a startup hang.
- */
-export function watchInjector(): (token: InjectionToken) => boolean {
+let isWatching = false;
+let current: [Injector, InstanceWrapper, Module] | undefined;
+
+/** Wraps the injector, because the metadata of a class is not told for which application it is read. */
+export function watchInjector(): void {
+  if (isWatching) return;
+  isWatching = true;
   const prototype = Injector.prototype as unknown as Record<string, Method | undefined>;
-  let current: [Injector, InstanceWrapper, Module] | undefined;
   for (const name of METHODS) {
     const original = prototype[name];
     if (typeof original !== 'function') continue;
@@ -28,20 +29,22 @@ export function watchInjector(): (token: InjectionToken) => boolean {
       }
     };
   }
-  return token => {
-    const asked = current;
-    if (asked === undefined) return true;
-    // The search reads the properties of classes too, and they ask again.
-    current = undefined;
-    try {
-      const [injector, wrapper, module] = asked;
-      return findInModule(module, token) === 'pending' && tokensBehind(injector, module, token).has(wrapper.token);
-    } catch {
-      return true;
-    } finally {
-      current = asked;
-    }
-  };
+}
+
+/** See `LateLookup.mayDeadlock()`. In doubt the answer is true, which cannot make a startup hang. */
+export function mayDeadlock(token: InjectionToken): boolean {
+  const asked = current;
+  if (asked === undefined) return true;
+  // The search reads the properties of classes too, and they ask again.
+  current = undefined;
+  try {
+    const [injector, wrapper, module] = asked;
+    return findInModule(module, token) === 'pending' && tokensBehind(injector, module, token).has(wrapper.token);
+  } catch {
+    return true;
+  } finally {
+    current = asked;
+  }
 }
 
 /** All that the providers of a token inject, directly or not, after any `overrideProvider()`. */

@@ -1,5 +1,5 @@
 import type { ExceptionFilter } from '@nestjs/common';
-import { ApplicationConfig, GraphInspector, type NestContainer } from '@nestjs/core';
+import { ApplicationConfig, GraphInspector, type ModulesContainer, type NestContainer } from '@nestjs/core';
 import { type CustomTransportStrategy, NestMicroservice } from '@nestjs/microservices';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
 
@@ -31,6 +31,13 @@ const OWN = Symbol('GwyhModule');
 
 let isObserving = false;
 
+const withMicroservice = new WeakSet<object>();
+
+/** Whether the application has created a microservice, for any transport. */
+export function hasMicroservice(modules: ModulesContainer): boolean {
+  return withMicroservice.has(modules);
+}
+
 /**
  * Reports each microservice that the application creates from now on. Nest tells a server only of single handlers, so a
  * second registration could not be told from controllers that share a base class. The first observer stays.
@@ -43,6 +50,7 @@ export function observeMicroservices(observer: MicroserviceObserver): void {
   prototype.createServer = function (this: PrivateMicroservice, ...args) {
     createServer.apply(this, args);
     if (OWN in args[0]) return;
+    if (this.container !== undefined) withMicroservice.add(this.container.getModules());
     const register = observer(this.serverInstance, () => bootstrapOf(this));
     if (register !== undefined) this.registerListeners = register;
   };

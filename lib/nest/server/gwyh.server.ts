@@ -13,6 +13,7 @@ import {
   readOptions,
   SERVER_OPTIONS,
   transportInternalsOf,
+  warnAtExit,
 } from '../../runtime/internal.js';
 import { resolveBackoff } from '../options/backoff.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from '../options/gwyh.constants.js';
@@ -36,6 +37,8 @@ import { findUnusedOverrides } from '../internals/unused-overrides.js';
 const LOG = Symbol('log');
 const WARNINGS = Symbol('warnings');
 const DEFAULT_RETRIES = Symbol('defaultRetries');
+const WATCH_EXIT = Symbol('watchExit');
+const CANCEL_EXIT_WARNING = Symbol('cancelExitWarning');
 
 /**
  * Runs `@EventPattern()` handlers for events from other nodes. `GwyhModule` provides and starts it; in an explicit
@@ -65,6 +68,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private accepts: ((extras: object) => boolean) | undefined;
 
   private [WARNINGS] = new HandlerWarnings();
+  private [CANCEL_EXIT_WARNING]: (() => void) | undefined;
   private isSealed = false;
   private opening: Promise<void> | undefined;
   private closing: Promise<void> | undefined;
@@ -168,6 +172,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     });
     if (!isEventHandler) {
       const concurrency = this.servesRequests ? this.parseConcurrency(extras.concurrency, wanted) : undefined;
+      if (this.servesRequests) this[WARNINGS].checkExtras(wanted, extras, ['concurrency']);
       if (this.servesRequests) super.addHandler(pattern, handler, false, extras);
       return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler, concurrency);
     }
@@ -228,6 +233,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
    * @internal
    */
   async drain(): Promise<void> {
+    this[WATCH_EXIT]();
     await Promise.all([
       this.requestHandlers.drain(this.gracePeriodMs),
       this.events.groups.drain(this.gracePeriodMs),
@@ -244,6 +250,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.registration.isDeferred = false;
     this.closing ??= this.shutDown().finally(() => {
       this.closing = undefined;
+      this[CANCEL_EXIT_WARNING]?.();
+      this[CANCEL_EXIT_WARNING] = undefined;
     });
     return this.closing;
   }
@@ -304,7 +312,13 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     }
   }
 
+  private [WATCH_EXIT](): void {
+    const isBusy = (): boolean => this.events.hasPendingEvents || this.requestHandlers.isBusy;
+    this[CANCEL_EXIT_WARNING] ??= warnAtExit('GWYH_SHUTDOWN_INTERRUPTED', isBusy, this[LOG]);
+  }
+
   private async shutDown(): Promise<void> {
+    this[WATCH_EXIT]();
     if (this.servesRequests || this.events.groups.isServing) await this.drain();
     if (this.opening !== undefined) await this.finishHandlers(this.opening);
     else this.events.stopIntake();

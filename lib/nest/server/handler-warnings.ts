@@ -45,8 +45,12 @@ export class HandlerWarnings {
   checkEventHandler(pattern: string, extras: Record<string, unknown>, isInGroup: boolean): void {
     if (isInGroup) this.hasGroupHandler = true;
     else if (extras.queue !== false) this.plainPatterns.add(pattern);
+    this.checkExtras(pattern, extras, EVENT_EXTRAS);
+  }
+
+  checkExtras(pattern: string, extras: Record<string, unknown>, known: readonly string[]): void {
     for (const given of Object.keys(extras)) {
-      const meant = EVENT_EXTRAS.find(name => !(name in extras) && isTypoOf(name, given));
+      const meant = known.find(name => !(name in extras) && isTypoOf(name, given));
       if (meant === undefined) continue;
       this.typoWarnings.add(
         `Gwyh ignores ${describeValue(given)} in the extras of ${describeValue(pattern)}. Did you mean "${meant}"?`,

@@ -1,17 +1,21 @@
 import type { ModulesContainer } from '@nestjs/core';
 import { cachedMethodMark, type Log, MODULE_CACHE, type ModuleCacheMark } from '../../runtime/internal.js';
-import { providerInstances } from '../internals/container.js';
+import { isCreatedPerRequest, providerInstances, tokenOf } from '../internals/container.js';
 import { type Route, routesWithOwnResponse } from '../internals/routes.js';
 import { listPatterns } from '../server/list-patterns.js';
 import { hasMembers, ownValue } from './inspection.js';
 
-/** The ORMs of the guide. They are recognized by their members, because this package imports none of them. */
+/**
+ * The ORMs of the guide. They are recognized by their members, because this package imports none of them.
+ * Without a `token`, applications provide the ORM under a class or name of their own.
+ */
 const ORMS = [
   { name: 'TypeORM', token: 'DataSource', matches: isTypeOrm },
-  { name: 'Prisma', token: 'PrismaService', matches: withMembers('$transaction', '$extends') },
-  { name: 'Drizzle', token: "<your database's token>", matches: withMembers('transaction', '$with', 'select') },
+  { name: 'Prisma', matches: withMembers('$transaction', '$extends') },
+  { name: 'Drizzle', matches: withMembers('transaction', '$with', 'select') },
   { name: 'MikroORM', token: 'MikroORM', matches: isMikroOrm },
   { name: 'Mongoose', token: 'getConnectionToken()', matches: withMembers('transaction', 'startSession', 'model') },
+  { name: 'Sequelize', matches: withMembers('transaction', 'getQueryInterface', 'define') },
 ];
 
 export function checkUnlistedOrm(modules: ModulesContainer, logger: Log): void {
@@ -19,10 +23,11 @@ export function checkUnlistedOrm(modules: ModulesContainer, logger: Log): void {
   const providers = providerInstances(modules);
   const orm = ORMS.find(({ matches }) => providers.some(matches));
   if (orm === undefined) return;
+  const token = orm.token ?? spell(tokenOf(modules, providers.find(orm.matches)));
   logger.warnOfSetup(
     'GWYH_CACHE_ORM_UNLISTED',
     `This application uses ${orm.name}, but the cache cannot detect when its transactions commit. A read before a ` +
-      `commit can keep a stale row cached until its TTL ends. Set "transactions: [${orm.token}]" in the options of ` +
+      `commit can keep a stale row cached until its TTL ends. Set "transactions: [${token}]" in the options of ` +
       'GwyhCacheModule, or "transactions: []" if no transaction writes cached rows.',
   );
 }
@@ -34,6 +39,15 @@ export function checkCacheImports(modules: ModulesContainer, logger: Log): void 
     'GWYH_CACHE_IMPORTED_TWICE',
     `GwyhCacheModule is imported ${imports} times. Each import is global, so the order of the imports decides which ` +
       'options a module gets. Import it once, and pass options such as "ttlMs" to @GwyhCached() or wrap().',
+  );
+}
+
+export function checkCacheScope(modules: ModulesContainer, logger: Log): void {
+  if (!isCreatedPerRequest(modules, MODULE_CACHE)) return;
+  logger.warnOfSetup(
+    'GWYH_CACHE_REQUEST_SCOPED',
+    'The options of GwyhCacheModule.forRootAsync() depend on a request-scoped provider, so each request gets an empty ' +
+      'cache. Inject only singletons there, and put what differs between requests, such as a tenant, into the keys.',
   );
 }
 
@@ -60,6 +74,11 @@ function isCached({ controller, name }: Route): boolean {
   let owner: object = controller.prototype;
   while (!Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
   return Object.hasOwn(owner, cachedMethodMark(name));
+}
+
+function spell(token: unknown): string {
+  if (typeof token === 'function') return token.name;
+  return typeof token === 'string' ? `'${token}'` : String(token);
 }
 
 function isTypeOrm(provider: unknown): boolean {

@@ -1,11 +1,12 @@
 import type { ModulesContainer } from '@nestjs/core';
 import { isTestWorker, type Log, transportInternalsOf, udpNetwork } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
-import { checkCachedRoutes, checkCacheImports, checkUnlistedOrm } from './cache-module-checks.js';
+import { hasMicroservice } from '../internals/microservices.js';
+import { checkCachedRoutes, checkCacheImports, checkCacheScope, checkUnlistedOrm } from './cache-module-checks.js';
 import { checkKeyvStores } from './keyv-store-check.js';
 import { expectSignalListener, type HttpServer } from './signal-check.js';
 
-const CHECKS = [checkUnlistedOrm, checkCacheImports, checkKeyvStores, checkCachedRoutes];
+const CHECKS = [checkUnlistedOrm, checkCacheImports, checkCacheScope, checkKeyvStores, checkCachedRoutes];
 
 /** Looks for common mistakes in an application's setup. `doctor` shows the findings too. */
 export class SetupCheck {
@@ -24,8 +25,9 @@ export class SetupCheck {
     this.hasRun = true;
     for (const check of CHECKS) attempt(() => check(this.modules, this.logger));
     attempt(() => {
-      if (!httpAdapter || !this.isDeployed) return;
-      this.cancelSignalCheck = expectSignalListener(httpAdapter.getHttpServer(), this.logger);
+      // An application context may be a script, which no deploy stops.
+      if (!this.isDeployed || !(httpAdapter || hasMicroservice(this.modules))) return;
+      this.cancelSignalCheck = expectSignalListener(httpAdapter?.getHttpServer(), this.logger);
     });
   }
 

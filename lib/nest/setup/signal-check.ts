@@ -8,19 +8,20 @@ export interface HttpServer {
   once(event: 'listening', listener: () => void): unknown;
 }
 
-/** Warns if a server listens, and SIGTERM would end the process at once. Returns a function that cancels the check. */
-export function expectSignalListener(server: HttpServer, logger: Log): () => void {
+/** Warns if an application serves, and SIGTERM would end the process at once. Returns a function that cancels the check. */
+export function expectSignalListener(server: HttpServer | undefined, logger: Log): () => void {
   let isCancelled = false;
   const check = (): void => {
     if (isCancelled || process.listenerCount('SIGTERM') > 0) return;
     logger.warnOfSetup(
       'GWYH_SHUTDOWN_HOOKS_DISABLED',
       'Nothing listens for SIGTERM, so each deploy looks like a crash to the other instances, and the last events ' +
-        'and invalidations can be lost. Call app.enableShutdownHooks() in main.ts.',
+        "and invalidations can be lost. The other instances' caches then expire their entries early, and loads " +
+        'roughly double for some minutes. Call app.enableShutdownHooks() in main.ts.',
     );
   };
   const wait = (): void => void setTimeout(check, ENABLE_WITHIN_MS).unref();
-  if (server.listening) wait();
+  if (server === undefined || server.listening) wait();
   else server.once('listening', wait);
   return () => {
     isCancelled = true;

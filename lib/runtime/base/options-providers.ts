@@ -12,11 +12,19 @@ export interface LateLookup {
   readonly token: unknown;
   /** Returns the singleton that the module could inject, `pending` until that exists, or undefined if it has none. */
   find(moduleRef: unknown, token: unknown): object | 'pending' | undefined;
+  /** Patches Nest's injector, for `mayDeadlock()`. Does nothing the second time. */
+  watch(): void;
   /** Whether the provider may be waiting for the class whose properties Nest is reading, in that application. */
   mayDeadlock(token: unknown): boolean;
 }
 
-export const optionsProviders: { lookup?: LateLookup } = {};
+export const optionsProviders: { lookup?: LateLookup; hasAsyncOptions?: true; hasCacheDecorator?: true } = {};
+
+/** The facts come in any order. Only an application with all of them can deadlock, and needs the patch. */
+export function noteSetup(fact: typeof optionsProviders): void {
+  const { lookup, hasAsyncOptions, hasCacheDecorator } = Object.assign(optionsProviders, fact);
+  if (hasAsyncOptions && hasCacheDecorator) lookup?.watch();
+}
 
 /** Held weakly, because only the cache's decorators take them, and a factory may refer to a whole application. */
 let unexamined: WeakRef<OptionsProvider>[] = [];
@@ -26,6 +34,7 @@ const byFactory = new WeakMap<object, OptionsProvider>();
 
 /** It is examined later, when each `forwardRef()` has a target. */
 export function noteOptionsProvider(module: { readonly providers?: readonly unknown[] }, token: unknown): void {
+  noteSetup({ hasAsyncOptions: true });
   const noted = { module, token };
   const providers = module.providers as { provide?: unknown; useFactory: object }[];
   byFactory.set(providers.find(({ provide }) => provide === token)!.useFactory, noted);

@@ -1,6 +1,6 @@
 // The Nest layer checks an application's setup, but does not import the cache. These properties tell it what to look at.
 
-/** On a cache that `GwyhCacheModule` has created. Its value is a `ModuleCacheMark`. */
+/** On a cache that `GwyhCacheModule` has created. Its value is a `ModuleCacheMark`. An async factory of one has `true`. */
 export const MODULE_CACHE = Symbol.for('nestjs-gwyh.module-cache');
 
 export interface ModuleCacheMark {

@@ -146,7 +146,11 @@ export class RunningNode {
     const { settings, queue } = this.parts;
     if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, rotateKeys);
     if (settings.network === udpNetwork)
-      this.cancelExitWarning = warnAtExit(() => this.losesEventsAtExit(), settings.logger);
+      this.cancelExitWarning = warnAtExit(
+        'GWYH_SHUTDOWN_UNSENT_MESSAGES',
+        () => this.losesEventsAtExit(),
+        settings.logger,
+      );
     this.seeds.start();
     queue.retry();
   }
@@ -318,6 +322,7 @@ export class RunningNode {
         this.connectivity.ready();
         this.messaging.events.emitter.lone.discard();
         parts.undelivered.reportPending();
+        parts.undelivered.haveOthersLeft = false;
         parts.joinState.readinessChanged(true);
         return parts.listeners.readiness.emit(true);
       default:

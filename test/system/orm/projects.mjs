@@ -68,6 +68,10 @@ export const PROJECTS = {
     packages: { ...NEST_12, ...LODASH, '@nestjs/mongoose': '12.0.1', mongoose: '9.14.2' },
     apps: { 'mongoose-books': MONGOOSE_BOOKS },
   },
+  sequelize: {
+    packages: { ...NEST, '@nestjs/sequelize': '11.0.1', sequelize: '6.37.8', 'sequelize-typescript': '2.1.6' },
+    apps: { sequelize: BANK, 'sequelize-books': BOOKS },
+  },
   'kysely-and-pg': {
     packages: { ...NEST_12, '@nestjs/platform-fastify': '12.6.3', '@types/pg': '8.23.1', kysely: '0.29.10' },
     apps: { kysely: UNFOLLOWED, pg: UNFOLLOWED },

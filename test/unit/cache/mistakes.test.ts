@@ -6,7 +6,7 @@ import { createCache } from 'cache-manager';
 import { Exclude, Expose, instanceToPlain } from 'class-transformer';
 import { Keyv } from 'keyv';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { GwyhCached, GwyhCacheModule, GwyhInvalidates, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhCache, GwyhCached, GwyhCacheModule, GwyhInvalidates, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { createTestCluster } from '../../../lib/testing/index.js';
 import { startCaches, startPair } from '../../support/nodes/cache-cluster.js';
@@ -41,6 +41,7 @@ async function startStores(options = {}) {
 
 describe('a key that was built from a wrong value', () => {
   const CODE = 'GWYH_CACHE_KEY_UNDEFINED';
+  const OBJECT = 'GWYH_CACHE_KEY_OBJECT';
 
   it.each([
     ['wrap', startPair],
@@ -50,10 +51,20 @@ describe('a key that was built from a wrong value', () => {
     ['get', startStores],
     ['set', startStores],
     ['del', startStores],
-  ])('draws one warning for each prefix in %s()', async (method, start) => {
+  ])('draws one warning for each prefix with an object in %s()', async (method, start) => {
     const { a, warnings } = await start();
     const second = { wrap: () => 1, set: 1 }[method];
-    for (const key of ['book:1', 'book:undefined', 'book:2:undefined', 'shop:undefined']) await a[method](key, second);
+    for (const key of ['book:1', `book:${{}}`, `book:2:${{}}`, `shop:${{}}`]) await a[method](key, second);
+    expect(warnings).toEqual([warning(OBJECT, '"book:'), warning(OBJECT, '"shop:')]);
+  });
+
+  it.each([
+    ['invalidate', startPair],
+    ['invalidateTag', startPair],
+    ['del', startStores],
+  ])('draws one warning for each prefix with undefined in %s()', async (method, start) => {
+    const { a, warnings } = await start();
+    for (const key of ['book:1', 'book:undefined', 'book:2:undefined', 'shop:undefined']) await a[method](key);
     expect(warnings).toEqual([warning(CODE, '"book:undefined".*mutedWarnings'), warning(CODE, '"shop:undefined"')]);
   });
 
@@ -70,8 +81,25 @@ describe('a key that was built from a wrong value', () => {
     [`list:${JSON.stringify({ page: undefined })}`, 0],
   ])('%s draws %i warnings', async (key, count) => {
     const { a, warnings } = await startPair();
-    await a.wrap(key, () => 1);
-    expect(warnings).toEqual(Array(count).fill(warning(CODE)));
+    await a.invalidate(key);
+    expect(warnings).toEqual(Array(count).fill(warning(key.includes('[') ? OBJECT : CODE)));
+  });
+
+  it('is reported after many harmless keys and tags', async () => {
+    const { a, warnings } = await startPair();
+    for (let i = 1; i <= 60; i++)
+      await a.wrap(`${'a'.repeat(i)}_undefined`, () => 1, { tags: [`${'a'.repeat(i)}_undefined`] });
+    warnings.length = 0;
+    await a.wrap(`orders:undefined:${{}}`, () => 1);
+    await a.invalidate('book:undefined');
+    expect(warnings).toEqual([warning(OBJECT), warning(CODE)]);
+  });
+
+  it('is reported for an object if undefined is muted', async () => {
+    const { warnings, logger } = record();
+    const { caches } = await startCaches(1, node => new GwyhCache(node, { logger }), { mutedWarnings: [CODE] });
+    for (const key of ['book:undefined', `book:${{}}`]) await caches[0].invalidate(key);
+    expect(warnings).toEqual([warning(OBJECT)]);
   });
 
   it('is logged without its secret', async () => {
@@ -82,8 +110,8 @@ describe('a key that was built from a wrong value', () => {
 
   it("is ignored in a client's URL, but not in its invalidation", async () => {
     const { a, warnings } = await startStores();
-    await a.wrap('/books/undefined', () => 1);
-    await a.wrap('tenant-7:/books/undefined', () => 1);
+    await a.wrap(`/books/${{}}`, () => 1);
+    await a.wrap(`tenant-7:/books/${{}}`, () => 1);
     expect(warnings).toEqual([]);
     await a.del('/books/undefined');
     expect(warnings).toEqual([warning(CODE)]);
@@ -147,16 +175,19 @@ describe('an inherited cached method', () => {
   });
 });
 
-const longText = () => 'x'.repeat(10_000);
+const longText = () => 'x'.repeat(100_000);
 
 /** A quarter of this heap holds about 100 long texts. */
-function fakeHeap(used) {
-  const spy = vi.spyOn(v8, 'getHeapStatistics').mockReturnValue({ used_heap_size: used, heap_size_limit: 4e6 });
+function fakeHeap(used, external = 0) {
+  const spy = vi
+    .spyOn(v8, 'getHeapStatistics')
+    .mockReturnValue({ used_heap_size: used, external_memory: external, heap_size_limit: 4e7 });
   syncBuiltinESMExports();
   onTestFinished(() => {
     spy.mockRestore();
     syncBuiltinESMExports();
   });
+  return spy;
 }
 
 describe('entries without maxBytes', () => {
@@ -168,27 +199,50 @@ describe('entries without maxBytes', () => {
     ['GwyhKeyvStore', startStores],
   ])('of %s draw one warning when they take a quarter of the heap', async (_name, start) => {
     const { a, warnings } = await start();
-    fakeHeap(1e6);
+    fakeHeap(1e7);
     for (let i = 0; i < 96; i++) await a.wrap(`${i}`, longText);
     expect(warnings).toEqual([]);
     for (let i = 96; i < 200; i++) await a.wrap(`${i}`, longText);
     expect(warnings).toEqual([warning(CODE, '112 entries.*"maxBytes"')]);
   });
 
+  it('draw the warning if they are Buffers', async () => {
+    const { a, warnings } = await startPair();
+    fakeHeap(0, 2e7);
+    for (let i = 0; i < 200; i++) await a.wrap(`${i}`, () => Buffer.alloc(100_000));
+    expect(warnings).toEqual([warning(CODE)]);
+  });
+
+  it('draw the warning if large values replace small ones in a full cache', async () => {
+    const { a, warnings } = await startPair({ maxEntries: 200 });
+    fakeHeap(2e7);
+    for (let i = 0; i < 700; i++) await a.wrap(`${i}`, i < 400 ? () => i : longText);
+    expect(warnings).toEqual([warning(CODE)]);
+  });
+
+  it.each([
+    ['small', 0, () => ({ price: 4 })],
+    ['large, but below the limit', 1, longText],
+  ])("that are %s cost %i reads of the heap's statistics", async (_size, reads, load) => {
+    const { a } = await startPair({ maxEntries: 90 });
+    const spy = fakeHeap(2e7);
+    for (let i = 0; i < 1_000; i++) await a.wrap(`${i}`, load);
+    expect(spy).toHaveBeenCalledTimes(reads);
+  });
+
   it('are not read again and again if that is expensive', async () => {
     const { a } = await startPair({ maxEntries: 20 });
     const ownKeys = vi.fn<() => string[]>(() => []);
     const value = { rows: Array.from({ length: 1_000 }, () => ({})), probe: new Proxy({}, { ownKeys }) };
-    fakeHeap(1e6);
     for (let i = 0; i < 200; i++) await a.wrap(`${i}`, () => value);
     expect(ownKeys).toHaveBeenCalledTimes(1);
   });
 
   it.each([
-    ['maxBytes is set', { maxBytes: '1GiB' }, 2e6, longText],
-    ['maxEntries keeps them small', { maxEntries: 50 }, 2e6, longText],
-    ['they share a large object', {}, 2e6, () => ({ shared })],
-    ['they are outside the heap', {}, 1e6 - 1, () => Buffer.alloc(10_000)],
+    ['maxBytes is set', { maxBytes: '1GiB' }, 2e7, longText],
+    ['maxEntries keeps them small', { maxEntries: 50 }, 2e7, longText],
+    ['they share a large object', {}, 2e7, () => ({ shared })],
+    ['they share a string', {}, 1e7 - 1, longText],
   ])('draw no warning if %s', async (_name, options, used, load) => {
     const { a, warnings } = await startPair(options);
     fakeHeap(used);

@@ -135,6 +135,10 @@ export class RequestHandlers {
     });
   }
 
+  get isBusy(): boolean {
+    return this.inFlight.size > 0;
+  }
+
   /** Directs callers to other members, and waits up to `timeoutMs` for running handlers. */
   async drain(timeoutMs: number): Promise<void> {
     if (!this.isServing) return;

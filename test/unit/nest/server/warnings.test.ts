@@ -131,6 +131,14 @@ describe("a handler's extra", () => {
     );
   });
 
+  it('draws a warning on a request handler that gwyh serves', async () => {
+    const controller = handler(MessagePattern('a', { concurency: 1, qeue: 1 }), () => undefined);
+    expect(await warningsOf({}, controller)).toEqual([
+      expect.stringMatching(/"concurency".*Did you mean "concurrency"/),
+    ]);
+    expect(await warningsOf({ requests: false }, controller)).toEqual([expect.stringContaining('HANDLERS_OFF')]);
+  });
+
   it("draws none if it is probably the application's own", async () => {
     const names = ['q', 'qos', 'query', 'quote', 'queueOptions', 'background', 'backup', 'retry', 'currency'];
     const own = Object.fromEntries(names.map(name => [name, 1]));

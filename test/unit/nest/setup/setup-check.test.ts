@@ -1,11 +1,11 @@
 import 'reflect-metadata';
 import { CacheModule } from '@nestjs/cache-manager';
-import { Controller, Get, Res } from '@nestjs/common';
+import { Controller, Get, Res, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache, GwyhCached, GwyhCacheModule, GwyhKeyvStore } from '../../../../lib/cache/index.js';
-import { GwyhModule, GwyhNode } from '../../../../lib/index.js';
+import { gwyh, GwyhModule, GwyhNode } from '../../../../lib/index.js';
 import { internalsOf } from '../../../../lib/runtime/node-internals.js';
 import { moduleOf, startCluster } from '../applications.js';
 import { MemoryLogger } from '../memory-logger.js';
@@ -25,6 +25,7 @@ const ORMS = {
   Drizzle: () => withMethods('transaction', '$with', 'select'),
   MikroORM: () => ({ em: withMethods('transactional', 'fork') }),
   Mongoose: () => withMethods('transaction', 'startSession', 'model'),
+  Sequelize: () => withMethods('transaction', 'getQueryInterface', 'define'),
 };
 
 const instanceDecorator = value => (value?.constructor?.name.startsWith('Gwyh') ? new Proxy(value, {}) : value);
@@ -60,6 +61,14 @@ describe.each([
       },
     );
 
+    it.each([
+      ['Prisma', class DatabaseService extends Map {}, '[DatabaseService]'],
+      ['Sequelize', 'ordersConnection', "['ordersConnection']"],
+    ])("%s is named by the application's own token", async (name, provide, list) => {
+      const { text } = await start({ providers: [{ provide, useValue: ORMS[name]() }] });
+      expect(text).toContain(`"transactions: ${list}"`);
+    });
+
     it('draws no warning without the cache', async () => {
       expect((await start({ imports: [], providers: [valueOf(ORMS.Prisma())] })).codes).toEqual([]);
     });
@@ -88,6 +97,19 @@ describe.each([
       const feature = moduleOf({ imports: [GwyhCacheModule.forRootAsync({ useFactory: () => ({ ttlMs: '1h' }) })] });
       const { codes } = await start({ imports: [feature, GwyhCacheModule.forRoot()] });
       expect(codes).toEqual(['GWYH_CACHE_IMPORTED_TWICE']);
+    });
+
+    it.each([
+      ['request-scoped', { scope: Scope.REQUEST }, ['GWYH_CACHE_REQUEST_SCOPED']],
+      ['durable', { scope: Scope.REQUEST, durable: true }, []],
+      ['singleton', {}, []],
+    ])('with options from a %s provider draws %j', async (_name, scope, codes) => {
+      const settings = moduleOf({
+        providers: [{ provide: 'TTL', useFactory: () => '1m', ...scope }],
+        exports: ['TTL'],
+      });
+      const options = { imports: [settings], inject: ['TTL'], useFactory: ttlMs => ({ ttlMs }) };
+      expect((await start({ imports: [GwyhCacheModule.forRootAsync(options)] })).codes).toEqual(codes);
     });
 
     it('draws no warning for a shared import, an alias or a second cache from a factory', async () => {
@@ -182,6 +204,17 @@ describe('an application that does not listen for SIGTERM', () => {
 
   it.each([
     { title: 'draws a warning if it serves HTTP and has a key', isTold: true },
+    {
+      title: 'draws a warning if it is a microservice',
+      create: root => NestFactory.createMicroservice(root, { ...gwyh, logger: false }),
+      run: app => app.listen(),
+      isTold: true,
+    },
+    {
+      title: 'draws no warning if it is an application context',
+      create: root => NestFactory.createApplicationContext(root, { logger: false }),
+      run: () => {},
+    },
     { title: 'draws no warning without a key', keys: [] },
     { title: 'draws no warning in a test', worker: '1' },
     { title: 'draws no warning if it serves no HTTP', run: app => app.init() },
@@ -194,17 +227,26 @@ describe('an application that does not listen for SIGTERM', () => {
         app.enableShutdownHooks(['SIGTERM']);
       },
     },
-  ])('$title', async ({ keys = KEYS, worker, run = listen, isTold }) => {
-    vi.stubEnv('VITEST_WORKER_ID', worker);
-    const ofRunner = process.listenerCount('SIGTERM');
-    vi.spyOn(process, 'listenerCount').mockImplementation(name => process.listeners(name).length - ofRunner);
-    const logger = new MemoryLogger();
-    const options = { logger, bind: '127.0.0.1:0', peers: [], ...(keys.length > 0 && { keys }) };
-    const app = await NestFactory.create(moduleOf({ imports: [GwyhModule.forRoot(options)] }), { logger: false });
-    onTestFinished(() => app.close());
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    await run(app);
-    vi.advanceTimersByTime(3_000);
-    expect(codesOf(logger)).toEqual(isTold ? ['GWYH_SHUTDOWN_HOOKS_DISABLED'] : []);
-  });
+  ])(
+    '$title',
+    async ({
+      keys = KEYS,
+      worker,
+      create = root => NestFactory.create(root, { logger: false }),
+      run = listen,
+      isTold,
+    }) => {
+      vi.stubEnv('VITEST_WORKER_ID', worker);
+      const ofRunner = process.listenerCount('SIGTERM');
+      vi.spyOn(process, 'listenerCount').mockImplementation(name => process.listeners(name).length - ofRunner);
+      const logger = new MemoryLogger();
+      const options = { logger, bind: '127.0.0.1:0', peers: [], ...(keys.length > 0 && { keys }) };
+      vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+      const app = await create(moduleOf({ imports: [GwyhModule.forRoot(options)] }));
+      onTestFinished(() => app.close());
+      await run(app);
+      vi.advanceTimersByTime(3_000);
+      expect(codesOf(logger)).toEqual(isTold ? ['GWYH_SHUTDOWN_HOOKS_DISABLED'] : []);
+    },
+  );
 });

@@ -1,0 +1,68 @@
+// Runs the Keyv store on the lowest and the highest release of @nestjs/cache-manager 3 and 12, and on old Keyvs.
+//
+//   npm run test:system -- cache-manager
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { Module } from '@nestjs/common';
+import { GwyhModule, GwyhNode } from 'nestjs-gwyh';
+import { GwyhKeyvStore } from 'nestjs-gwyh/cache';
+import { createTestCluster } from 'nestjs-gwyh/testing';
+import { install } from '../../support/package-commands.mjs';
+
+/** Of `@nestjs/cache-manager` and `keyv`. */
+const VERSIONS = [
+  ['3.0.0', '5'],
+  ['3', '5'],
+  ['12.0.0', '5'],
+  ['12', '5'],
+  ['3.0.0', '4.5.4'],
+  ['3.0.0', '5.0.0'],
+];
+
+async function check({ CacheModule, CACHE_MANAGER }) {
+  const warnings = [];
+  const logger = { log() {}, warn: line => warnings.push(line), error: line => warnings.push(line) };
+  const namespaces = ['users', 'users', 'orders', undefined];
+  const useFactory = node => ({ stores: [new GwyhKeyvStore(node)], namespace: namespaces.shift(), ttl: 60_000 });
+  const root = class extends Object {};
+  Module({ imports: [GwyhModule.forRoot({ logger }), CacheModule.registerAsync({ inject: [GwyhNode], useFactory })] })(
+    root,
+  );
+  const cluster = await createTestCluster(namespaces.length, root);
+  try {
+    const caches = cluster.apps.map(app => app.get(CACHE_MANAGER));
+    for (const drop of [cache => cache.del('list'), cache => cache.clear()]) {
+      for (const cache of caches) await cache.wrap('list', async () => 'old');
+      await cluster.settle();
+      await drop(caches[0]);
+      await cluster.settle();
+      const held = await Promise.all(caches.map(async cache => (await cache.get('list')) ?? null));
+      assert.deepEqual(held, [null, null, 'old', 'old']);
+    }
+    await caches[3].del('list');
+    assert.deepEqual(warnings, []);
+  } finally {
+    await cluster.close();
+  }
+}
+
+for (const [version, keyv] of VERSIONS) {
+  // Inside the checkout, so that Nest and cache-manager resolve to the installed ones.
+  const folder = mkdtempSync(join(import.meta.dirname, '../../../dist/cache-manager-'));
+  try {
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true }));
+    await install(folder, [
+      `@nestjs/cache-manager@${version}`,
+      `keyv@${keyv}`,
+      '--legacy-peer-deps',
+      '--ignore-scripts',
+    ]);
+    await check(await import(pathToFileURL(createRequire(`${folder}/`).resolve('@nestjs/cache-manager'))));
+    console.log(`ok @nestjs/cache-manager@${version} keyv@${keyv}`);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
