@@ -5,7 +5,8 @@ import type { GwyhLogger } from '../../runtime/index.js';
 export interface GwyhServerOptions {
   /**
    * Total time in milliseconds that shutdown waits for running requests and event handlers, counted from when the HTTP
-   * server stops accepting requests. Default: 10,000.
+   * server stops accepting requests. Before that, a backlog that waits only for the CPU gets half of this time, and at
+   * least 5 s. Default: 10,000.
    */
   gracePeriodMs?: number;
   /**
@@ -16,7 +17,7 @@ export interface GwyhServerOptions {
   concurrency?: number;
   /**
    * Memory for events that wait for a handler, 65,536 to 4,294,967,296 bytes. Beyond it, events are dropped and `missed` is
-   * raised. Default: 67,108,864.
+   * raised. Queue groups and each channel get the same amount again. Default: 67,108,864.
    */
   maxHandlerBacklogBytes?: number;
   /** Whether `@MessagePattern()` handlers are served. Default: false. */
