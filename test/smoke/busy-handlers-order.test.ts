@@ -34,34 +34,35 @@ it('beyond maxHandlerBacklogBytes, one-way messages block the event loop, and no
   expect(peakBytes).toSatisfy(peak => peak > 50_000 && peak <= 65_536);
 });
 
+const listen = ({ node, computeFor }) => node.channel('work').onBroadcast(() => computeFor(20)('message'));
+
 it("maxHandlerBacklogBytes bounds a channel's backlog too", async () => {
-  const listen = ({ node, computeFor }) => node.channel('work').onBroadcast(() => computeFor(20)('message'));
   const { cluster, worker, api } = await startPair(listen, undefined, { server: { maxHandlerBacklogBytes: 65_536 } });
   for (const _ of upTo(300)) void api.node.channel('work').broadcast(bytes());
   await cluster.pass(1_000);
   expect(worker.warnings).toContainEqual(expect.stringContaining('GWYH_HANDLER_BACKLOG_FULL'));
 });
 
-describe('a reply behind 50 events of its sender', () => {
-  const project = ({ onEvent }) => onEvent('row', 20);
-  const importRows =
-    (end = () => bytes('done')) =>
-    ({ node, emit }) =>
-      node.serve('import', async () => {
-        await Promise.all(upTo(50).map(row => emit('row', row)));
-        // A later event must not pass the reply either.
-        node.clock.schedule(node.clock.now() + 10, () => void emit('row', 'later'));
-        return end();
-      });
-  const fail = () => {
-    throw new Error('failed');
-  };
-  const observe = ({ started }) => ({
-    next() {},
-    complete: () => started.push('reply'),
-    error: () => started.push('reply'),
-  });
+const project = ({ onEvent }) => onEvent('row', 20);
+const importRows =
+  (end = () => bytes('done')) =>
+  ({ node, emit }) =>
+    node.serve('import', async () => {
+      await Promise.all(upTo(50).map(row => emit('row', row)));
+      // A later event must not pass the reply either.
+      node.clock.schedule(node.clock.now() + 10, () => void emit('row', 'later'));
+      return end();
+    });
+const fail = () => {
+  throw new Error('failed');
+};
+const observe = ({ started }) => ({
+  next() {},
+  complete: () => started.push('reply'),
+  error: () => started.push('reply'),
+});
 
+describe('a reply behind 50 events of its sender', () => {
   it.each([undefined, fail])('keeps its place among them: %s', async end => {
     const { cluster, worker } = await startPair(project, importRows(end));
     worker.node.requestStream('import', bytes(), observe(worker));
@@ -111,8 +112,32 @@ it.each([
       void api.emit('price', id);
       await cluster.sleep(100);
     }
-  }).then(worker => (listened = [...worker.started]) && worker);
+  }).then(worker => {
+    listened = [...worker.started];
+    return worker;
+  });
   const worker = await cluster.outcome(starting);
   await cluster.pass(2_000, 50);
   expect([listened, [...new Set(worker.missed.map(({ reason }) => reason))]]).toEqual([upTo(startMs / 100), missed]);
+});
+
+it('a backlog of a minute loses nothing, and does not delay a healthy listener', async () => {
+  const { cluster, start } = createComputingCluster();
+  const [slow, ...healthy] = await Promise.all(
+    upTo(3).map(index =>
+      start('worker', ({ server, computeFor }) =>
+        server.addHandler('index', text => computeFor(index === 0 ? 60 : 0)(parseInt(text)), true),
+      ),
+    ),
+  );
+  const api = await start('api');
+  await cluster.pass(5_000, 50);
+  for (const id of upTo(1_000)) {
+    void api.emit('index', `${id} ${'x'.repeat(1_000)}`);
+    if (id % 100 === 99) await cluster.pass(200, 50);
+  }
+  await cluster.pass(500, 50);
+  expect(healthy.map(({ started }) => started.length)).toEqual(healthy.map(() => 1_000));
+  await cluster.pass(65_000, 500);
+  expect(slow.started).toEqual(upTo(1_000));
 });

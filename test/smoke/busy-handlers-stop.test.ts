@@ -57,8 +57,9 @@ describe.each(Object.keys(WAYS))('a backlog of 20 s of %s', way => {
   });
 });
 
+const work = ({ onEvent }) => onEvent('job', 200, { queue: 'workers' });
+
 it("the only worker's jobs go back to their sender at the deadline, and run on its successor", async () => {
-  const work = ({ onEvent }) => onEvent('job', 200, { queue: 'workers' });
   const { cluster, start, worker, api, stop } = await startService(work);
   for (const id of upTo(100)) void api.emit('job', id);
   await cluster.pass(100);
@@ -91,10 +92,10 @@ describe('the waiting requests of a replica that stops', () => {
   });
 });
 
-describe('large requests that a replica cannot start soon', () => {
-  const convert = ({ server, computeFor }) => server.addHandler('convert', ({ id }) => computeFor(20)(id));
-  const documentOf = id => ({ id, text: 'x'.repeat(20_000) });
+const convert = ({ server, computeFor }) => server.addHandler('convert', ({ id }) => computeFor(20)(id));
+const documentOf = id => ({ id, text: 'x'.repeat(20_000) });
 
+describe('large requests that a replica cannot start soon', () => {
   it('stay with their caller, and survive a crash', async () => {
     const { cluster, worker, api } = await startService(convert, { replicas: 2 });
     const replies = Promise.all(upTo(600).map(id => api.send('convert', documentOf(id))));

@@ -80,7 +80,9 @@ export class BacklogShares {
     const room = share.isSlowed ? this.roomOf(share, backlogBytes, now) : Infinity;
     let waiting = 0;
     for (const [queue, events] of share.events) if (room < 0 || hasRecentEvents(share, queue, now)) waiting += events;
-    return { waiting, waitingSegments: share.waitingSegments, room };
+    const delaysRequests =
+      room < Infinity && [...share.events].some(([queue, events]) => events > 0 && queue.delaysRequests);
+    return { waiting, waitingSegments: share.waitingSegments, room, delaysRequests };
   }
 
   private roomOf(share: Share, backlogBytes: number, now: number): number {
@@ -95,8 +97,6 @@ export class BacklogShares {
     for (const queue of share.events.keys()) if (!queues.includes(queue)) stuckBytes += queue.bytes;
     const byMemory = Math.ceil((this.maxBytes / 2 - backlogBytes + stuckBytes) / share.eventBytes / origins);
     if (byMemory <= 0) return share.waitingEvents === 0 ? 1 : -1;
-    // A negative room keeps the events with their origin, where its requests and replies can pass them.
-    if (fed.some(queue => queue.delaysRequests && share.events.get(queue)! > 0)) return -1;
     return Math.max(0, Math.min(byMemory, Math.ceil(byTime)));
   }
 

@@ -70,6 +70,7 @@ function combineLoads(a: HandlerLoad, b: HandlerLoad): HandlerLoad {
     waiting: a.waiting + b.waiting,
     waitingSegments: a.waitingSegments + b.waitingSegments,
     room: Math.min(a.room, b.room),
+    delaysRequests: a.delaysRequests || b.delaysRequests,
     handled: Math.max(a.handled, b.handled),
   };
 }
