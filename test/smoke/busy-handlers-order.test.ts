@@ -99,6 +99,20 @@ it('the rest of a burst stays with its sender, whose requests pass it', async ()
 });
 
 it.each([
+  { hasCalled: true, waiting: count => count < 400 },
+  { hasCalled: false, waiting: count => count > 700 },
+])('a listener without request handlers takes a whole burst in, unless it has sent requests: %j', async row => {
+  const { cluster, worker, api } = await startPair(
+    ({ onEvent }) => onEvent('index', 10),
+    ({ onRequest }) => onRequest('count', 0),
+  );
+  if (row.hasCalled) await cluster.outcome(worker.send('count', 0));
+  for (const _ of upTo(1_200)) void api.emit('index', 'x'.repeat(2_000));
+  await cluster.pass(2_500, 50);
+  expect(worker.server.metrics().eventsWaiting).toSatisfy(row.waiting);
+});
+
+it.each([
   { startMs: 6_000, missed: [] },
   { startMs: 11_000, missed: ['delayed'] },
 ])('events from a slow start keep their allowance, and start before listen() ends: %j', async ({ startMs, missed }) => {
@@ -125,9 +139,10 @@ it('a backlog of a minute loses nothing, and does not delay a healthy listener',
   const { cluster, start } = createComputingCluster();
   const [slow, ...healthy] = await Promise.all(
     upTo(3).map(index =>
-      start('worker', ({ server, computeFor }) =>
-        server.addHandler('index', text => computeFor(index === 0 ? 60 : 0)(parseInt(text)), true),
-      ),
+      start('worker', ({ server, computeFor, onRequest }) => {
+        onRequest('count', 0);
+        server.addHandler('index', text => computeFor(index === 0 ? 60 : 0)(parseInt(text)), true);
+      }),
     ),
   );
   const api = await start('api');

@@ -1,4 +1,5 @@
 import type { BroadcastEvent, MissedInfo, NodeId } from '../../engine/index.js';
+import { isApplicationNamespace } from '../base/reserved-names.js';
 import { ownApplication } from '../config/application.js';
 import type { Expectation } from '../config/expected-groups.js';
 import { parseZones } from '../config/zones.js';
@@ -152,6 +153,7 @@ export class OwnInternals implements NodeInternals {
   }
 
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void {
+    this.#parts.backlogs.usesRequests ||= isApplicationNamespace(options.namespace ?? '');
     return this.#parts.handlers.add(name, handler, options);
   }
 

@@ -15,6 +15,8 @@ interface PacedBacklog {
 export class Backlogs {
   /** The limit of each backlog. A server sets it to its `maxHandlerBacklogBytes`. */
   maxBytes = SERVER_OPTIONS.maxHandlerBacklogBytes.default;
+  /** Whether the application serves or has sent requests. If not, a burst delays none, and is safer here than with its sender. */
+  usesRequests = false;
   private readonly paced: PacedBacklog[] = [];
   private heldBytes = 0;
 
@@ -36,7 +38,9 @@ export class Backlogs {
     const loads = this.paced
       .filter(({ backlog }) => backlog.lane === lane)
       .map(({ backlog, countHandled }) => ({ ...backlog.loadOf(origin), handled: countHandled() }));
-    return loads.length === 0 ? undefined : loads.reduce(combineLoads);
+    if (loads.length === 0) return undefined;
+    const load = loads.reduce(combineLoads);
+    return this.usesRequests && lane === APPLICATION_LANE ? load : { ...load, delaysRequests: false };
   }
 
   /**
