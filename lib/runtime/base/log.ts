@@ -63,18 +63,18 @@ export class Log {
   }
 
   /** Warns once for each subject, such as a class or the prefix of a key. */
-  warnOnce(code: WarningCode, message: string, subject = ''): void {
+  warnOnce(code: WarningCode, message: string, subject = '', level: 'warn' | 'error' = 'warn'): void {
     if (!this.#once.has(code)) this.#once.set(code, new LogThrottle(performance, Infinity, MAX_SUBJECTS));
-    if (this.#once.get(code)!.admit(subject)) this.warn(code, message);
+    if (this.#once.get(code)!.admit(subject)) this[level](code, message);
   }
 
   /** Logs a mistake in the application's setup once, and keeps it for `doctor`. Other members can read the message. */
-  warnOfSetup(code: WarningCode, message: string): void {
+  warnOfSetup(code: WarningCode, message: string, level?: 'error'): void {
     if (this.isMuted(code)) return;
     const kept = this.#setupWarnings;
     const text = message.slice(0, MAX_SETUP_WARNING_LENGTH);
     const isKept = kept.some(each => each.code === code && each.message === text);
     if (!isKept && kept.length < MAX_SETUP_WARNINGS) kept.push({ code, message: text });
-    this.warnOnce(code, message, message);
+    this.warnOnce(code, message, message, level);
   }
 }

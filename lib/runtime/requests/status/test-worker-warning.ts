@@ -1,5 +1,4 @@
 import type { NodeId } from '../../../engine/index.js';
-import { consoleLogger } from '../../base/logger.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { isTestWorker } from '../../config/test-worker.js';
 import { isVisitor } from '../../members/visitor.js';
@@ -20,14 +19,13 @@ export function warnOfJoinedTests(node: StatusHost, settings: NodeSettings): voi
   const stop = node.on('up', member => {
     if (isVisitor(node) || isVisitor(member) || ownNodes.includes(member.id)) return;
     stop();
-    // Nest's testing module installs a logger that drops warnings.
-    logger
-      .to(consoleLogger)
-      .warnOfSetup(
-        'GWYH_CLUSTER_TEST_NOT_ISOLATED',
-        'This test has joined another process, such as a parallel test file or a dev server. The two receive each ' +
-          "other's events, and invalidate each other's caches. Isolate your tests with GWYH_BIND=127.0.0.1:0 and " +
-          'GWYH_PEERS=[], or start them with createTestCluster().',
-      );
+    logger.warnOfSetup(
+      'GWYH_CLUSTER_TEST_NOT_ISOLATED',
+      'This test has joined another process, such as a parallel test file or a dev server. The two receive each ' +
+        "other's events, and invalidate each other's caches. Isolate your tests with GWYH_BIND=127.0.0.1:0 and " +
+        'GWYH_PEERS=[], or start them with createTestCluster().',
+      // The logger of Nest's testing module prints only errors.
+      'error',
+    );
   });
 }

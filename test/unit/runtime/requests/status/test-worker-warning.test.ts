@@ -16,9 +16,8 @@ function countWarnings(options = {}, member = {}) {
     return () => listeners.delete(listener);
   });
   const lines = [];
-  vi.spyOn(console, 'warn').mockImplementation(line => lines.push(line));
-  // The logger of Nest's testing module drops warnings too.
-  const node = new GwyhNode({ logger: { log() {}, warn() {}, error() {} }, ...options });
+  // Like the logger of Nest's testing module.
+  const node = new GwyhNode({ logger: { log() {}, warn() {}, error: line => lines.push(line) }, ...options });
   for (const id of [`${node.id}-a`, `${node.id}-b`]) {
     for (const listener of listeners) listener({ id, zone: 'default', tags: {}, ...member });
   }
