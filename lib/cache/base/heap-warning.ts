@@ -52,7 +52,8 @@ export class HeapWarning<Row extends Tagged> {
     const { size } = this.table;
     // An expensive sample is repeated less often, so that each store pays for one object at most.
     const hasNewEntries = this.storesSinceSample >= Math.max(MIN_NEW_ENTRIES, NEW_SHARE * size, this.sampledObjects);
-    if (!hasNewEntries && size < GROWTH * this.sampledSize) return;
+    const hasGrown = size >= GROWTH * this.sampledSize && size > this.sampledSize + MIN_SAMPLES;
+    if (!hasNewEntries && !hasGrown) return;
     this.storesSinceSample = 0;
     this.sampledSize = size;
     if (this.estimateTotal(this.threshold) >= this.threshold) this.compareWithHeap();

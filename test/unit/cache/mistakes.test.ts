@@ -97,7 +97,7 @@ describe('a key that was built from a wrong value', () => {
 
   it('is reported for an object if undefined is muted', async () => {
     const { warnings, logger } = record();
-    const { caches } = await startCaches(1, node => new GwyhCache(node, { logger }), { mutedWarnings: [CODE] });
+    const { caches } = await startCaches(2, node => new GwyhCache(node, { logger }), { mutedWarnings: [CODE] });
     for (const key of ['book:undefined', `book:${{}}`]) await caches[0].invalidate(key);
     expect(warnings).toEqual([warning(OBJECT)]);
   });
