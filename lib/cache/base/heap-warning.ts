@@ -55,7 +55,9 @@ export class HeapWarning<Row extends Tagged> {
     const hasGrown = size >= GROWTH * this.sampledSize && size > this.sampledSize + MIN_SAMPLES;
     if (!hasNewEntries && !hasGrown) return;
     this.storesSinceSample = 0;
-    this.sampledSize = size;
+    if (hasGrown) this.sampledSize = size;
+    // A full cache changes only by its newest entries, and walking all would make each miss a tenth slower.
+    if (!hasGrown && this.estimateTotal(this.threshold, 'newest') < this.threshold) return;
     if (this.estimateTotal(this.threshold) >= this.threshold) this.compareWithHeap();
   }
 
@@ -68,9 +70,9 @@ export class HeapWarning<Row extends Tagged> {
     else this.threshold = estimate < HEAP_SHARE * limit ? HEAP_SHARE * limit : GROWTH * estimate;
   }
 
-  private estimateTotal(threshold: number): number {
+  private estimateTotal(threshold: number, among: 'all' | 'newest' = 'all'): number {
     const { size } = this.table;
-    const [first, ...others] = this.sampleValues();
+    const [first, ...others] = this.sampleValues(among);
     if (others.length < MIN_SAMPLES) return 0;
     const maxBytes = (MAX_SIZE_FACTOR * threshold) / size;
     const counted = new Set<object>();
@@ -95,14 +97,15 @@ export class HeapWarning<Row extends Tagged> {
   }
 
   /** Spread evenly from the most to the least recently used entry. */
-  private sampleValues(): unknown[] {
+  private sampleValues(among: 'all' | 'newest'): unknown[] {
     const { table } = this;
     const count = 1 + Math.min(MAX_SAMPLES, Math.max(MIN_SAMPLES, table.size / ENTRIES_PER_SAMPLE));
-    const step = Math.max(1, Math.floor(table.size / count));
+    const step = among === 'newest' ? 1 : Math.max(1, Math.floor(table.size / count));
     const values: unknown[] = [];
     let index = 0;
     for (const id of table.ids('key')) {
       if (index++ % step === 0) values.push(this.valueOfRow(table.peek(id)!));
+      if (among === 'newest' && index >= count) break;
     }
     return values;
   }
