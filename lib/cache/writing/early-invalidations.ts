@@ -29,7 +29,9 @@ export class EarlyInvalidations {
     private readonly send: (invalidation: Invalidation) => void,
   ) {
     countOpenCalls(node, 1);
-    void Promise.resolve().then(() => (this.hasAwaited = true));
+    void Promise.resolve().then(() => {
+      this.hasAwaited = true;
+    });
   }
 
   /** Call when a transaction begins or ends within the call. */
