@@ -86,6 +86,17 @@ describe('a reply behind 50 events of its sender', () => {
   });
 });
 
+it.each([
+  { events: 15, passed: 0 },
+  { events: 100, passed: expect.toSatisfy(count => count > 50) },
+])('a reply waits half a second at most for a backlog that is older than its request: %j', async row => {
+  const { cluster, worker, api } = await startPair(project, ({ onRequest }) => onRequest('ask', 0));
+  for (const id of upTo(row.events)) void api.emit('row', id);
+  await cluster.pass(100);
+  const passed = worker.send('ask', 0).then(() => row.events - worker.started.length);
+  expect(await cluster.outcome(passed)).toEqual(row.passed);
+});
+
 it('the rest of a burst stays with its sender, whose requests pass it', async () => {
   const { cluster, worker, api } = await startPair(each => [each.onEvent('index', 10), each.onRequest('count', 0)]);
   for (const id of upTo(1_200)) void api.emit('index', `${id} ${'x'.repeat(2_000)}`);

@@ -72,12 +72,22 @@ it("the only worker's jobs go back to their sender at the deadline, and run on i
 const render = ({ onRequest }) => onRequest('render', 20);
 
 describe('the waiting requests of a replica that stops', () => {
-  it('go to another one at once', async () => {
+  it('go to another one within a second', async () => {
     const { cluster, api, stop } = await startService(render, { replicas: 2 });
     const replies = Promise.all(upTo(600).map(id => api.send('render', id)));
     await cluster.pass(200);
     expect(await stop()).toBeLessThan(1_000);
     expect(await cluster.outcome(replies)).toEqual(upTo(600));
+  });
+
+  it('stay if the other one stops too', async () => {
+    const { cluster, workers, api } = await startService(render, { replicas: 2 });
+    const replies = Promise.all(upTo(200).map(id => api.send('render', id)));
+    for (const { server } of workers) {
+      await cluster.pass(100);
+      void server.close();
+    }
+    expect(await cluster.outcome(replies)).toEqual(upTo(200));
   });
 
   it.each([1, 2])('are answered until the deadline if they cannot move, among %i replicas', async replicas => {
@@ -105,14 +115,21 @@ describe('large requests that a replica cannot start soon', () => {
     expect(failed.length).toBeLessThan(40);
   });
 
-  it('keep their order and their throughput, and do not hold up another pattern', async () => {
-    const { cluster, worker, api } = await startService(each => [convert(each), each.onRequest('ping', 0)]);
+  it('go to a sole replica, which answers them when it stops', async () => {
+    const { cluster, api, stop } = await startService(convert);
+    const replies = Promise.all(upTo(300).map(id => api.send('convert', { id, text: 'x'.repeat(3_000) })));
+    await cluster.pass(2_500, 50);
+    await stop();
+    expect(await cluster.outcome(replies)).toEqual(upTo(300));
+  });
+
+  it('keep their throughput, and do not hold up another pattern', async () => {
+    const { cluster, api } = await startService(each => [convert(each), each.onRequest('ping', 0)], { replicas: 2 });
     const startedAt = cluster.network.now();
-    const replies = Promise.all(upTo(300).map(id => api.send('convert', documentOf(id))));
+    const replies = Promise.all(upTo(600).map(id => api.send('convert', documentOf(id))));
     await cluster.pass(2_000, 50);
     expect(await cluster.outcome(api.send('ping', 'ping', { timeoutMs: 1_000 }))).toBe('ping');
-    expect(await cluster.outcome(replies)).toEqual(upTo(300));
-    expect(worker.started.filter(id => id !== 'ping')).toEqual(upTo(300));
-    expect(cluster.network.now() - startedAt).toBeLessThan(1.05 * 300 * 20);
+    expect(await cluster.outcome(replies)).toEqual(upTo(600));
+    expect(cluster.network.now() - startedAt).toBeLessThan(1.1 * 300 * 20);
   });
 });

@@ -23,16 +23,8 @@ const CALL_KINDS = new Set<number>([
 /** The kinds that make the application go on, and so must not overtake a channel with `sendAhead`. */
 const PRECEDED_KINDS = new Set<number>([...CALL_KINDS, Kind.complete, Kind.failed, Kind.groupDone, Kind.eventOutcome]);
 
-const REPLY_KINDS = new Set<number>([Kind.reply, Kind.lastReply, Kind.complete, Kind.failed]);
-
 /** The kinds that report on events. Their acks may be delayed. */
 const REPORT_KINDS = new Set<number>([Kind.groupDone, Kind.eventOutcome, Kind.eventProgress]);
-
-interface MessengerHooks {
-  resumeWriters(): void;
-  beforeRequest(to: NodeId): void;
-  beforeReply(to: NodeId): void;
-}
 
 /**
  * Sends unicast messages to any member, this node included. The messages about one request share a lane, and so stay in
@@ -53,7 +45,7 @@ export class Messenger {
     private readonly engine: GwyhEngine,
     private readonly pump: EnginePump,
     private readonly preambles: Preambles,
-    private readonly hooks: MessengerHooks,
+    private readonly hooks: { resumeWriters(): void; beforeRequest(to: NodeId): void },
   ) {
     this.maxBytes = Math.max(settings.maxSendQueueBytes, 4 * settings.maxMessageBytes, 2 ** 22);
   }
@@ -110,7 +102,7 @@ export class Messenger {
 
   /**
    * Returns the message if it has to wait. Keeps the body of a request or a group's event, and copies any other. A request
-   * or a reply follows the events that were emitted before.
+   * follows the events that were emitted before.
    * @param isRestricted whether the message and its answers must stay in the zones of the two nodes.
    */
   send(
@@ -122,7 +114,6 @@ export class Messenger {
     isRestricted = false,
   ): QueuedMessage | undefined {
     if (kind === Kind.request) this.hooks.beforeRequest(to);
-    else if (REPLY_KINDS.has(kind)) this.hooks.beforeReply(to);
     if (to === this.self.id) {
       this.local ??= this.beginLocal();
       this.local.push({ type: 'unicast', from: to, kind, id, body: new Uint8Array(body), length: body.length });

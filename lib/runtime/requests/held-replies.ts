@@ -2,6 +2,9 @@ import { Fifo, type NodeId } from '../../engine/index.js';
 import { REQUEST_OVERHEAD_BYTES } from '../messaging/messages.js';
 import { type Call, callListener, type RequestParts } from './call.js';
 
+/** The request cannot have caused a backlog that is older than itself, so its reply waits only this long for that, ms. */
+const OLD_BACKLOG_WAIT_MS = 500;
+
 /** What a call's observer has not been told yet, oldest first. */
 interface Held {
   readonly sender: NodeId;
@@ -20,7 +23,7 @@ export class HeldReplies {
     const held = this.held.get(call) ?? this.holdIfNeeded(call, sender);
     if (held === undefined) return callListener(this.parts, notify);
     held.notifications.push(notify);
-    const place = { start: () => this.tellNext(call, held), awaitsEventHandlers: true };
+    const place = { start: () => this.tellNext(call, held), isReply: true };
     this.parts.backlogs.hold(held.sender, bytes + REQUEST_OVERHEAD_BYTES, place);
   }
 
@@ -39,7 +42,8 @@ export class HeldReplies {
     const tellAll = (): void => {
       while (this.held.get(call) === held) this.tellNext(call, held);
     };
-    const deadline = startedAt + timeoutMs;
+    const maxWaitMs = handlerScheduler.hasGrownSince(sender, startedAt) ? Infinity : OLD_BACKLOG_WAIT_MS;
+    const deadline = Math.min(startedAt + timeoutMs, scheduler.now() + maxWaitMs);
     const cancelTimeout = scheduler.now() < deadline ? scheduler.schedule(deadline, tellAll) : undefined;
     const held: Held = { sender, notifications: new Fifo(), cancelTimeout };
     this.held.set(call, held);

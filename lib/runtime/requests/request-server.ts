@@ -56,7 +56,10 @@ export class RequestServer implements ReplySink {
   private isClosed = false;
   private readonly expiryTimer = new Timer(() => this.expire());
 
-  constructor(readonly parts: RequestParts) {
+  constructor(
+    readonly parts: RequestParts,
+    private readonly sendEventsTo: (caller: NodeId) => void,
+  ) {
     this.replies = new ReplyQueue(parts.messenger, parts.handlerScheduler, request => this.run(request));
     this.waiting = new WaitingRequests(parts, request => this.replies.start(request));
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
@@ -155,6 +158,8 @@ export class RequestServer implements ReplySink {
 
   send(request: ServedRequest, kind: number, body: Uint8Array): void {
     this.parts.preambles.beforeMessage?.();
+    // Doing so for each value of a stream would cost its events their batches.
+    if (!request.hasReplied || kind !== Kind.reply) this.sendEventsTo(request.from.id);
     if (!request.hasReplied && (kind === Kind.reply || kind === Kind.lastReply)) {
       request.hasReplied = true;
       request.registration.meter?.countRequest(request.startedAt!);

@@ -39,6 +39,10 @@ export class WindowReports {
 export class RequestWindows {
   private readonly windows = new Map<string, { room: number; readonly expiresAt: number }>();
 
+  get size(): number {
+    return this.windows.size;
+  }
+
   /** Returns the handler's full name if the report begins a limit. */
   receive(member: NodeId, body: Uint8Array, now: number): string | undefined {
     const name = decodeHandlerName(body);
@@ -54,16 +58,10 @@ export class RequestWindows {
 
   /** Takes room for a request. If there is none, returns when to try again at the latest. */
   take(member: NodeId, query: Query, now: number): number | undefined {
-    if (this.windows.size === 0 || !mayStayWithCaller(query)) return undefined;
     const window = this.windows.get(member + query.handler.fullName);
     if (window === undefined || now >= window.expiresAt) return undefined;
     if (window.room <= 0) return window.expiresAt;
     window.room -= query.body.length;
     return undefined;
   }
-}
-
-/** A request for one member or key would hold up those for other members behind it. */
-export function mayStayWithCaller({ member, key }: Query): boolean {
-  return member === undefined && key === undefined;
 }

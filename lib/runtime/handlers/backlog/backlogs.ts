@@ -47,18 +47,14 @@ export class Backlogs {
    * Queues a one-way message or a reply behind its sender's earlier messages. Only this node's acks slow that sender,
    * so beyond the limit, handlers block the event loop instead of losing messages.
    */
-  hold(
-    sender: NodeId,
-    bytes: number,
-    { start, awaitsEventHandlers }: Pick<Place, 'start' | 'awaitsEventHandlers'>,
-  ): void {
+  hold(sender: NodeId, bytes: number, { start, isReply }: Pick<Place, 'start' | 'isReply'>): void {
     const { scheduler, clock } = this.host;
     const release = (): void => {
       this.heldBytes -= bytes;
       start();
     };
     this.heldBytes += bytes;
-    scheduler.waitInOrder(sender, { start: release, since: clock.now(), awaitsEventHandlers });
+    scheduler.waitInOrder(sender, { start: release, since: clock.now(), isReply });
     scheduler.startWhile(sender, () => this.heldBytes > this.maxBytes);
   }
 

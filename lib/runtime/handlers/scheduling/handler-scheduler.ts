@@ -28,8 +28,8 @@ export interface Place {
   readonly since?: number;
   /** Says whether `concurrency` may hold it back too. */
   readonly handlers?: { readonly isLimited: boolean } | undefined;
-  /** See `TimeSlice.awaitEventHandlers()`. */
-  readonly awaitsEventHandlers?: boolean | undefined;
+  /** A reply also waits until the methods of earlier event handlers have been called. */
+  readonly isReply?: boolean | undefined;
 }
 
 /** How the scheduler and the source of messages take turns. */
@@ -44,6 +44,8 @@ export interface MessageSource {
 /** What one sender's messages do when their turn comes, in order of arrival. */
 class SenderQueue implements ReadyQueue {
   debtMs = 0;
+  /** When its last message other than a reply arrived. */
+  lastArrivalAt = -Infinity;
   private readonly places = new Fifo<Place>();
 
   constructor(
@@ -67,10 +69,11 @@ class SenderQueue implements ReadyQueue {
 
   push(place: Place): void {
     this.places.push(place);
+    if (!place.isReply) this.lastArrivalAt = place.since ?? this.lastArrivalAt;
   }
 
   startNext(): boolean {
-    const mustPause = this.places.peek()?.awaitsEventHandlers && this.slice.awaitEventHandlers();
+    const mustPause = this.places.peek()?.isReply && this.slice.awaitEventHandlers();
     if (!mustPause) this.startFirst();
     return this.places.length > 0;
   }
@@ -134,6 +137,11 @@ export class HandlerScheduler {
   mustFollow(sender: NodeId, lane = ''): boolean {
     this.placeDeferred();
     return this.senders.size > 0 && this.senders.has(sender + lane);
+  }
+
+  /** Whether the sender's backlog has grown since that time. */
+  hasGrownSince(sender: NodeId, time: number): boolean {
+    return (this.senders.get(sender)?.lastArrivalAt ?? -Infinity) >= time;
   }
 
   /** Calls the place's `start` when a handler may start, after those of the sender's earlier messages. The caller bounds their number. */
