@@ -27,8 +27,12 @@ const DRAIN_NOTICE_MS = 1_000;
 /** The same for a member that has not called yet, beyond two round trips. It is less likely to have one in flight. */
 const BYSTANDER_NOTICE_MS = 20;
 
-/** Each pause reads one congestion window. In an overload, long batches would keep the newest requests with their callers. */
-const OVERLOAD_BATCH_MS = 10;
+/**
+ * Each pause between batches reads one congestion window. Batches are therefore short, ms, if the requests are large, or
+ * if the newest ones must arrive in order to start first.
+ */
+const SHORT_BATCH_MS = 10;
+const LARGE_REQUEST_BYTES = 2_048;
 
 /** A live member that has sent a request, or was told of the drain. */
 interface Caller {
@@ -322,7 +326,8 @@ export class RequestServer implements ReplySink {
     const { slice } = this.parts.handlerScheduler;
     const queue = this.waiting.queueOf(registration);
     const isOverloaded = queue.shed > 0 && queue.isOverloaded(this.parts.scheduler.now());
-    slice.beforeHandler(queue.cost, isOverloaded ? OVERLOAD_BATCH_MS : undefined);
+    const isLarge = request.payload.length > LARGE_REQUEST_BYTES;
+    slice.beforeHandler(queue.cost, isOverloaded || isLarge ? SHORT_BATCH_MS : undefined);
     try {
       return runInCleanContext(registration.handler, request);
     } finally {
