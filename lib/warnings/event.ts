@@ -10,6 +10,11 @@ export const EVENT_WARNINGS: Entries<'EVENT'> = {
     cause: 'No other instance confirmed that it received these events.',
     remedy: 'If other instances are running, check `peers`, `keys` and the firewall.',
   },
+  GWYH_EVENT_DISCARDED: {
+    cause:
+      'An instance stopped while events for it were still waiting at this sender, due to a slow link or slow handlers.',
+    remedy: 'Use a queue group for work that must be done, because its jobs move to another worker.',
+  },
   GWYH_EVENT_PAYLOAD_LOSSY: {
     cause:
       'A payload contains a value that cannot be serialized, such as a function. It was sent as `JSON.stringify()` ' +

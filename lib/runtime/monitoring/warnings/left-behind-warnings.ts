@@ -21,6 +21,7 @@ type Notes = Map<NodeId, string>;
 export class LeftBehindWarnings {
   private readonly listeners: Coalescer<Notes>;
   private readonly origins: Coalescer<Notes>;
+  private readonly stopped: Coalescer<Notes>;
 
   constructor(
     private readonly clock: Clock,
@@ -36,11 +37,19 @@ export class LeftBehindWarnings {
       ', which did not keep up and may miss events. Check its network, CPU and handlers, and raise "concurrency" ' +
         'if the handlers wait for I/O.',
     );
+    this.stopped = this.summarize(
+      'GWYH_EVENT_DISCARDED',
+      '. Those events were discarded. Use a queue group for work that must be done, or emit more slowly.',
+    );
   }
 
   listenerLeftBehind(id: NodeId, reason: LeftBehindReason): void {
     const cause = reason === 'slow' ? 'is too slow' : 'has stopped answering';
     this.listeners.add(new Map([[id, `${cause} and was left behind`]]));
+  }
+
+  listenerStopped(id: NodeId, events: number): void {
+    this.stopped.add(new Map([[id, `stopped listening with ${events} event${events === 1 ? '' : 's'} outstanding`]]));
   }
 
   leftBehind(origin: NodeId): void {
@@ -50,6 +59,7 @@ export class LeftBehindWarnings {
   reportPending(): void {
     this.listeners.reportPending();
     this.origins.reportPending();
+    this.stopped.reportPending();
   }
 
   private summarize(code: WarningCode, ending: string): Coalescer<Notes> {

@@ -312,6 +312,7 @@ export class Lab extends Clock {
       leftBehind: {
         listenerLeftBehind: (_, reason) => this.leftBehind.push(reason),
         leftBehind: () => this.leftBehind.push('self'),
+        listenerStopped() {},
       },
       undelivered: { add() {} },
       preambles: new Preambles(this.settings, new NodeListeners(console), {}, { onChange() {} }),

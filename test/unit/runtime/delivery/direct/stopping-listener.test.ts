@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { GwyhCache } from '../../../../../lib/cache/index.js';
+import { GwyhClientProxy, GwyhServer } from '../../../../../lib/index.js';
+import { NodeCluster } from '../../../../support/nodes/node-cluster.js';
+
+const COUNT = 400;
+
+/** A sender, a listener behind a link of this rate, and a third instance. */
+async function start(bytesPerMs) {
+  let freeAt = 0;
+  function arrival(from, to, bytes, now) {
+    if (from !== 0 || to !== 1) return now + 1;
+    return freeAt - now > 50 ? Infinity : (freeAt = Math.max(freeAt, now) + bytes / bytesPerMs) + 1;
+  }
+  const cluster = new NodeCluster(1, { paths: { arrival, received: (_to, _bytes, now) => now } });
+  const [sender, billing, other] = await cluster.add([
+    { service: 'orders' },
+    { service: 'billing' },
+    { service: 'mail' },
+  ]);
+  const client = new GwyhClientProxy(sender);
+  async function listen(node) {
+    const handled = [];
+    const server = new GwyhServer(node);
+    server.addHandler('order.paid', async ({ id }) => void handled.push(id), true);
+    await cluster.outcome(new Promise(resolve => void server.listen(resolve)));
+    await cluster.pass(1_000);
+    return { handled, stop: () => Promise.resolve(server.close()).then(() => node.close()) };
+  }
+  const emit = id => void client.emit('order.paid', { id, text: 'x'.repeat(5_000) });
+  return { cluster, sender, billing, other, listen, emit };
+}
+
+const discards = ({ warnings }) => warnings.filter(line => line.includes('GWYH_EVENT_DISCARDED'));
+
+describe('a listener that stops', () => {
+  it.each([
+    ['are counted and logged', false],
+    ['are only logged if another instance has confirmed them', true],
+  ])('loses the events that wait at their sender, which %s', async (_, hasOther) => {
+    const { cluster, sender, billing, other, listen, emit } = await start(500);
+    const { handled, stop } = await listen(billing);
+    if (hasOther) await listen(other);
+    for (let id = 0; id < COUNT; id++) emit(id);
+    await cluster.pass(1_000);
+    await cluster.outcome(stop());
+    await cluster.pass(5_000);
+    const lost = COUNT - handled.length;
+    expect(lost).toBeGreaterThan(COUNT / 2);
+    expect(sender.metrics().broadcastsUndelivered).toBe(hasOther ? 0 : lost);
+    expect(discards(cluster)).toEqual([expect.stringMatching(`"billing" .* with ${lost} events outstanding`)]);
+  });
+
+  it('draws no warning if it keeps up with steady events', async () => {
+    const { cluster, sender, billing, listen, emit } = await start(100_000);
+    const { handled, stop } = await listen(billing);
+    for (let id = 0; id < COUNT; id++) {
+      emit(id);
+      if (id === COUNT / 2) void stop();
+      await cluster.network.run(1);
+    }
+    await cluster.pass(5_000);
+    expect(handled.length).toBeGreaterThan(COUNT / 4);
+    expect(discards(cluster)).toEqual([]);
+    expect(sender.metrics().broadcastsUndelivered).toBe(0);
+  });
+
+  it('draws no warning for the invalidations that its cache no longer needs', async () => {
+    const { cluster, sender, billing } = await start(50);
+    const [cache] = [sender, billing].map(node => new GwyhCache(node));
+    await cluster.pass(1_000);
+    for (let id = 0; id < 2_000; id++) void cache.invalidate(`${id}`.padEnd(200, 'x'));
+    await cluster.pass(200);
+    await cluster.outcome(billing.close());
+    await cluster.pass(5_000);
+    expect(discards(cluster)).toEqual([]);
+  });
+});
