@@ -37,6 +37,7 @@ export const CACHE: Record<keyof GwyhCacheStats, Definition> = {
   invalidated: ['gwyh_cache_invalidated_total', 'Entries dropped by an invalidation or flush.'],
   evictions: ['gwyh_cache_evictions_total', 'Entries dropped from the full cache.'],
   flushes: ['gwyh_cache_flushes_total', 'Flushes after possibly missed invalidations.'],
+  crashExpiries: ['gwyh_cache_crash_expiries_total', 'Entries that expired early because a writer crashed.'],
   sendErrors: ['gwyh_cache_send_errors_total', 'Invalidations that could not be sent.'],
   checks: ['gwyh_cache_checks_total', 'Hits that verify compared with the source.'],
   findings: ['gwyh_cache_findings_total', 'Entries that verify found to be wrong.'],

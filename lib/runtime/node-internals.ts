@@ -103,6 +103,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     reportMissed: info => mock.reportMissed?.(info),
     onPartition: () => doNothing,
     onLeave: listener => mock.on('left', ({ id }) => listener(id)),
+    onSilentDeparture: () => doNothing,
     trackGaps: doNothing,
     setBeforeMessage: doNothing,
     whenInputHandled: doNothing,

@@ -143,7 +143,7 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   GWYH_CACHE_LOAD_EXPIRED: {
     cause:
       'A value is not cached, because it has already expired when its loader returns. `sourceLagMs` and ' +
-      "`partitionTtlMs` both shorten an entry's lifetime.",
+      "`partitionTtlMs` both shorten an entry's lifetime. After a crash, so does `crashTtlMs`.",
     remedy: 'Make the loader faster, or do not cache data that changes this often.',
   },
   GWYH_CACHE_TAGS_UNKNOWN: {

@@ -1,6 +1,6 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { type CacheSettings, maxLoads, parseShare } from '../base/cache-options.js';
-import { ALL, type Invalidation } from '../base/invalidation.js';
+import { ALL, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
 import { nextSequence } from '../base/moment.js';
 import { NameCheck } from '../base/name-check.js';
 import { BusClient } from '../bus/bus-client.js';
@@ -146,8 +146,15 @@ export class LoadingCache implements Subscriber, LoadParts {
     this.client.recordFlush(reason, size - table.size);
   }
 
+  uses(path: string): boolean {
+    const { namespace } = this.settings;
+    return (
+      path === (namespace === undefined ? '' : pathOf('', namespace)) || this.entries.table.hasTag(namespaceTag(path))
+    );
+  }
+
   stats(): GwyhCacheStats {
-    return statsOf(this.entries.table, this.counters, this.client.sendErrors, this.settings.maxBytes);
+    return statsOf(this.entries.table, this.counters, this.client, this.settings.maxBytes);
   }
 
   inspect(id: string): EntryFacts | undefined {
@@ -193,8 +200,11 @@ export class LoadingCache implements Subscriber, LoadParts {
   }
 
   private findHit(entry: Entry | undefined, read: Read, scope: Scope): Entry | undefined {
-    if (scope.transaction !== undefined) return this.findHitIn(scope.transaction, entry, read);
     if (entry === undefined) return undefined;
+    // The calling loader's value would inherit the entry's age, and might expire before it is stored.
+    const isNested = scope.dependencies !== undefined;
+    if (isNested && !entry.hasFailedRecheck && this.client.crashes.isDoubted(entry.since)) return undefined;
+    if (scope.transaction !== undefined) return this.findHitIn(scope.transaction, entry, read);
     if (this.entries.isUsable(entry)) return entry;
     if (!this.entries.isUsableAfterFailure(entry)) this.entries.table.delete(read.slot);
     return undefined;
@@ -214,8 +224,8 @@ export class LoadingCache implements Subscriber, LoadParts {
   }
 
   /** A transaction gets no stale value, since the refresh would outlive its connection. */
-  private findHitIn({ running }: Transaction, entry: Entry | undefined, read: Read): Entry | undefined {
-    if (entry === undefined || running?.isStrict || !this.entries.isFresh(entry)) return undefined;
+  private findHitIn({ running }: Transaction, entry: Entry, read: Read): Entry | undefined {
+    if (running?.isStrict || !this.entries.isFresh(entry)) return undefined;
     running?.hits.add(read, entry.tags);
     return entry;
   }

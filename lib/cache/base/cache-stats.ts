@@ -24,6 +24,8 @@ export interface GwyhCacheStats {
   evictions: number;
   /** Times that the cache was flushed because it may have missed invalidations. */
   flushes: number;
+  /** Entries that reads found expired because of `crashTtlMs`. Present only once a writer has crashed. */
+  crashExpiries?: number;
   /** Invalidations that could not be sent. */
   sendErrors: number;
   /** Hits that were compared with their loader's value. Present only with `verify`. */
@@ -63,10 +65,11 @@ export class Counters {
 export function statsOf(
   table: { readonly size: number; readonly bytes: number; readonly evictions: number },
   counters: Counters,
-  sendErrors: number,
+  { sendErrors, crashes }: { readonly sendErrors: number; readonly crashes: { readonly count: number | undefined } },
   maxBytes: number | undefined,
 ): GwyhCacheStats {
   const stats: GwyhCacheStats = { entries: table.size, ...counters, evictions: table.evictions, sendErrors };
   if (maxBytes !== undefined) stats.bytes = table.bytes;
+  if (crashes.count !== undefined) stats.crashExpiries = crashes.count;
   return stats;
 }

@@ -72,6 +72,10 @@ export class TaggedTable<Row extends Tagged> {
     return kind === 'key' ? this.rows.keys() : this.byTag.groups.keys();
   }
 
+  hasTag(tag: string): boolean {
+    return this.byTag.groups.has(tag);
+  }
+
   countWithTag(tag: string): number {
     return this.byTag.groups.get(tag)?.size ?? 0;
   }

@@ -35,12 +35,17 @@ export class Freshness implements GapListener {
     return { state: this.isBehind ? 'behind' : 'current', lostAddresses: [] };
   }
 
-  /** Whether a value was older than `partitionTtlMs` during a partition. It does not count again afterwards. */
+  /**
+   * Whether a value was older than `partitionTtlMs` during a partition, or has become so after one from which a member
+   * never returned. It does not count again afterwards.
+   */
   hasOutlived(since: Pick<Moment, 'at'>, partitionTtlMs: number): boolean {
     if (partitionTtlMs === Infinity) return false;
     const expiresAt = since.at + partitionTtlMs;
-    const partitionedUntil = cacheInternalsOf(this.node).connectivity?.partitionedUntil ?? -Infinity;
-    return expiresAt <= partitionedUntil && expiresAt <= this.node.clock.now();
+    const { connectivity } = cacheInternalsOf(this.node);
+    if (connectivity === undefined) return false;
+    const applies = expiresAt <= connectivity.partitionedUntil || since.at < connectivity.departures.givenUpAt;
+    return applies && expiresAt <= this.node.clock.now();
   }
 
   /**

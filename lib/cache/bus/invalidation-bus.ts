@@ -10,6 +10,7 @@ import { lookUp } from './lookup.js';
 import type { Subscriber } from './subscriber.js';
 import { serveTools } from './tool-requests.js';
 import { Totals } from './totals.js';
+import { Writers } from './writers.js';
 
 /** Further invalidations of an isolated node are left to retransmission and `missed`. */
 const MAX_REPEATS = 1_000;
@@ -21,6 +22,7 @@ export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
   readonly confirmation: Confirmation;
   readonly freshness: Freshness;
+  readonly writers: Writers;
   readonly joinState: CacheInternals['joinState'];
   readonly totals: Readonly<Record<CacheTopic, Totals>>;
   /** The highest `sourceLagMs` of any load on this node. */
@@ -48,6 +50,7 @@ export class InvalidationBus {
       cache: new Totals(node, 'cache', this.subscribers),
       keyv: new Totals(node, 'keyv', this.subscribers),
     };
+    this.writers = new Writers(cacheInternalsOf(node));
     this.channel = node.channel(CACHE_NAMESPACE, { sendAhead: true, onMissed: () => this.flush('missed') });
     this.freshness = new Freshness(node, before => {
       for (const each of this.subscribers) each.flush('gap', before);
@@ -114,6 +117,7 @@ export class InvalidationBus {
     if (message === undefined) return this.flush('unreadable');
     // A confirmed invalidation arrives in both ways.
     if (carrier === 'broadcast') this.totals[message.topic].invalidationsReceived++;
+    this.writers.record(from, message.topic, message.invalidation);
     this.deliver(message.topic, message.invalidation, from);
   }
 

@@ -23,6 +23,8 @@ export interface Subscriber {
    * @param before a sequence number. The values whose loads began later are kept.
    */
   flush(reason: FlushReason, before?: number): void;
+  /** Whether an invalidation within this outermost namespace may concern the cache. */
+  uses(path: string): boolean;
   keysWithTag?(tag: string): string[];
   stats(): GwyhCacheStats;
   /** Includes a hidden entry. Counts as no read, and does not make the entry recently used. */

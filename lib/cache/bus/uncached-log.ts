@@ -65,7 +65,7 @@ const UNSTORED = {
   expired: {
     code: 'GWYH_CACHE_LOAD_EXPIRED',
     after: 100,
-    cause: 'it has expired by the time its loader returns, due to "sourceLagMs" or "partitionTtlMs"',
+    cause: 'it has expired by the time its loader returns, due to "sourceLagMs", "partitionTtlMs" or "crashTtlMs"',
     remedy: 'Make the loader faster, or do not cache data that changes this often.',
   },
 } satisfies Record<string, Advice | undefined>;

@@ -23,7 +23,9 @@ export class Validity {
 
   /** A load must have begun after this time to serve a miss. A later invalidation overtakes it like a local one. */
   earliestStart(tags: readonly string[], miss: Instant): number {
-    return Math.min(miss.nodeAt, Math.max(this.recent.completeSince, this.recent.times.latestOf(tags)));
+    const { client, recent } = this;
+    const trustedSince = Math.max(recent.completeSince, client.crashes.doubtedBefore, recent.times.latestOf(tags));
+    return Math.min(miss.nodeAt, trustedSince);
   }
 
   /** Undefined if a local load from `start` would not have served the miss. */

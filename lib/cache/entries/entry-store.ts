@@ -41,7 +41,7 @@ export class EntryStore {
 
   /** Whether the entry may be served within its TTL. */
   isFresh(entry: Entry): boolean {
-    return performance.now() < Math.min(entry.freshUntil, entry.recheckAt) && this.isTrusted(entry);
+    return performance.now() < Math.min(entry.freshUntil, entry.recheckAt) && this.isTrusted(entry, 0);
   }
 
   /** Whether the entry may be served, fresh or stale. */
@@ -51,12 +51,15 @@ export class EntryStore {
 
   /** Whether the entry may be served if its recheck fails. */
   isUsableAfterFailure(entry: Entry): boolean {
-    return performance.now() < Math.min(entry.staleUntil, entry.recheckAt + entry.staleMs) && this.isTrusted(entry);
+    return (
+      performance.now() < Math.min(entry.staleUntil, entry.recheckAt + entry.staleMs) &&
+      this.isTrusted(entry, entry.staleMs)
+    );
   }
 
   /** For the own entry of a transaction, which no invalidation drops. A recheck would read the same snapshot again. */
   isStillValid(id: string, entry: Entry): boolean {
-    const isFresh = performance.now() < entry.freshUntil && this.isTrusted(entry);
+    const isFresh = performance.now() < entry.freshUntil && this.isTrusted(entry, 0);
     return isFresh && !this.recent.hasTagSince(entry.since.sequence, [keyTag(id), ...entry.tags]);
   }
 
@@ -104,7 +107,8 @@ export class EntryStore {
     const { kind, value, tags, ownTagCount, since, trustedUntil, recheckAt, isPrivate, isExclusive, copy } = outcome;
     if (kind === 'single-use') return this.discard('single-use', read);
     if (isPrivate) return this.discard('writer', read);
-    if (!this.isTrusted(outcome)) return this.discard(this.client.isBypassing ? 'bypass' : 'expired', read);
+    if (!this.isTrusted(outcome, settings.staleMs))
+      return this.discard(this.client.isBypassing ? 'bypass' : 'expired', read);
     const ttlMs = lifetimeOf(value, settings);
     if (ttlMs === 0) return this.discard('ttl', read);
     const { maxBytes = Infinity } = this.settings;
@@ -139,9 +143,12 @@ export class EntryStore {
     };
   }
 
-  private isTrusted({ since, trustedUntil }: LoadOutcome): boolean {
+  /** @param staleMs extends only the expiry after a crash. */
+  private isTrusted(outcome: LoadOutcome, staleMs: number): boolean {
+    const { since, trustedUntil } = outcome;
     if (this.client.freshness.hasOutlived(since, this.settings.partitionTtlMs)) return false;
-    return (trustedUntil === Infinity || this.node.clock.now() < trustedUntil) && !this.client.isBypassing;
+    if (trustedUntil !== Infinity && this.node.clock.now() >= trustedUntil) return false;
+    return !this.client.isBypassing && !this.client.crashes.hasExpired(outcome, staleMs);
   }
 
   /** At least 1, as lru-cache requires. */

@@ -103,9 +103,11 @@ export class KeyvEntries implements Subscriber {
     this.counters.misses++;
     const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, momentOf(this.node.clock));
     // Otherwise all values of a busy key, whose fills are never all closed, would be hidden.
-    const { freshness } = this.client;
+    const { freshness, crashes } = this.client;
     const isUseless =
-      freshness.hidesForLong(fills.since) || freshness.hasOutlived(fills.since, this.settings.partitionTtlMs);
+      freshness.hidesForLong(fills.since) ||
+      crashes.isDoubted(fills.since) ||
+      freshness.hasOutlived(fills.since, this.settings.partitionTtlMs);
     if (isUseless) fills.restart(momentOf(this.node.clock));
     fills.open(performance.now());
     this.fills.set(id, fills);
@@ -205,8 +207,12 @@ export class KeyvEntries implements Subscriber {
     this.client.recordFlush(reason, dropped);
   }
 
+  uses(path: string): boolean {
+    return path === this.path;
+  }
+
   stats(): GwyhCacheStats {
-    return statsOf(this.entries, this.counters, this.client.sendErrors, this.settings.maxBytes);
+    return statsOf(this.entries, this.counters, this.client, this.settings.maxBytes);
   }
 
   inspect(id: string): EntryFacts | undefined {
@@ -350,10 +356,11 @@ export class KeyvEntries implements Subscriber {
   }
 
   /** Expires an entry 1 ms before Keyv would, which would call `delete()` and so evict it everywhere. */
-  private isUsable({ since, expiresAt, recheckAt }: Entry): boolean {
+  private isUsable(entry: Entry): boolean {
+    const { since, expiresAt, recheckAt } = entry;
     if (this.client.freshness.hasOutlived(since, this.settings.partitionTtlMs)) return false;
     if (recheckAt !== Infinity && this.node.clock.now() >= recheckAt) return false;
-    return Date.now() < expiresAt && !this.client.isBypassing;
+    return Date.now() < expiresAt && !this.client.isBypassing && !this.client.crashes.hasExpired(entry);
   }
 
   private overtakeFills(invalidation: Invalidation): void {

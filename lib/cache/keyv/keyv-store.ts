@@ -3,6 +3,7 @@ import { Keyv } from 'keyv';
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
 import { cacheInternalsOf, KEYV_STORE } from '../../runtime/internal.js';
 import {
+  DEFAULT_CRASH_TTL_MS,
   type GwyhKeyvStoreOptions,
   KEYV_OPTIONS,
   type StoreSettings,
@@ -61,10 +62,12 @@ export class GwyhKeyvStore extends EventEmitter {
       sharedStoreLagMs = 1_000,
       maxBytes,
       partitionTtlMs = Infinity,
+      crashTtlMs = DEFAULT_CRASH_TTL_MS,
       ...common
     } = parseOptions(options, KEYV_OPTIONS);
     const settings = withDefaults(node, common);
-    const entrySettings = { ...withLog(node, settings), invalidateOnSet, sharedStoreLagMs, maxBytes, partitionTtlMs };
+    const faults = { partitionTtlMs, crashTtlMs };
+    const entrySettings = { ...withLog(node, settings), ...faults, invalidateOnSet, sharedStoreLagMs, maxBytes };
     this.entries = new KeyvEntries(node, entrySettings, () => hasSecondStore(node, this));
     const hiddenFields = new HiddenFields(entrySettings.logger);
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });

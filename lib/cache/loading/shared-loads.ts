@@ -79,7 +79,8 @@ export class SharedLoads {
     await client.whenInputHandled();
     client.flushIfThawed();
     const isHeld = this.entries.unlessHidden(this.entries.table.peek(read.slot)) === entry;
-    if (!isHeld || performance.now() < entry.recheckAt || !this.entries.isUsableAfterFailure(entry)) return failure;
+    const isRecheck = performance.now() >= entry.recheckAt || client.crashes.isDoubted(entry.since);
+    if (!isHeld || !isRecheck || !this.entries.isUsableAfterFailure(entry)) return failure;
     if (!entry.hasFailedRecheck) this.recordFailure(entry, read, failure.value);
     entry.hasFailedRecheck = true;
     return entry;

@@ -10,6 +10,7 @@ import type { GapListener } from '../preambles/gaps.js';
 import type { BroadcastOptions } from '../listeners/node-listeners.js';
 import type { BeforeMessage, GapTracking } from '../preambles/preambles.js';
 import type { JoinState } from '../members/join-state.js';
+import type { SilentDeparture } from '../members/silent-departures.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import type { Meters } from '../monitoring/statistics/meters.js';
 import type { PatternInfo } from '../monitoring/statistics/statistics-types.js';
@@ -115,7 +116,9 @@ export interface CacheInternals extends SharedInternals {
   readonly diagnostics: Pick<Diagnostics, 'publish'>;
   readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
   /** Undefined until the node has started. */
-  readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing'> | undefined;
+  readonly connectivity:
+    | Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing' | 'departures' | 'isEnding'>
+    | undefined;
   /** Whether the node has announced its end. */
   readonly isEnding: boolean;
   /** The main script, if the service name is only that of a package.json, which several applications may share. */
@@ -133,6 +136,8 @@ export interface CacheInternals extends SharedInternals {
   onPartition(listener: (cause: string | undefined) => void): () => void;
   /** Calls the listener as soon as a member has left, while `left` may still wait for that member's events. */
   onLeave(listener: (id: NodeId) => void): () => void;
+  /** See `SilentDepartures`. Returns a function that removes the listener. */
+  onSilentDeparture(listener: (departure: SilentDeparture) => void): () => void;
   /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined;
   /** Sets what runs before each event, request, reply and message of a channel, in the async context of its sender. */

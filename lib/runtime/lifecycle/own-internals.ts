@@ -6,6 +6,7 @@ import type { Loss } from '../groups/base/lost-events.js';
 import type { ServiceTarget } from '../groups/services/service-emitter.js';
 import { APPLICATION_LANE, type Patterns } from '../routing/directory/interest.js';
 import type { GroupListener, GroupPattern } from '../routing/directory/own-groups.js';
+import type { SilentDeparture } from '../members/silent-departures.js';
 import { channelIdOf } from '../messaging/channels/channel.js';
 import type { GapListener } from '../preambles/gaps.js';
 import type { BroadcastOptions } from '../listeners/node-listeners.js';
@@ -179,6 +180,10 @@ export class OwnInternals implements NodeInternals {
 
   onLeave(listener: (id: NodeId) => void): () => void {
     return this.#parts.listeners.leave.add(listener);
+  }
+
+  onSilentDeparture(listener: (departure: SilentDeparture) => void): () => void {
+    return this.#parts.listeners.silentDeparture.add(listener);
   }
 
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined {

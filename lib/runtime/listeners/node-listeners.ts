@@ -5,6 +5,7 @@ import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
 import type { Log } from '../base/log.js';
 import type { MemberInfo } from '../members/member-info.js';
+import type { SilentDeparture } from '../members/silent-departures.js';
 
 /**
  * Options of `GwyhNode.broadcast()`.
@@ -78,6 +79,7 @@ export class NodeListeners {
   readonly partition = new ListenerList<string | undefined>(this.onError);
   /** Unlike the application's `left`, it does not wait for the member's events. */
   readonly leave = new ListenerList<MemberInfo['id']>(this.onError);
+  readonly silentDeparture = new ListenerList<SilentDeparture>(this.onError);
   private readonly members = new Map<string, ListenerList<MemberInfo>>();
   private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
 
@@ -105,7 +107,8 @@ export class NodeListeners {
 
   clear(): void {
     const fixed = [this.broadcast, this.broadcastEvent, this.messageLost, this.missed, this.readiness, this.partition];
-    for (const list of [...fixed, this.leave, ...this.members.values(), ...this.channels.values()]) list.all = [];
+    const departures = [this.leave, this.silentDeparture];
+    for (const list of [...fixed, ...departures, ...this.members.values(), ...this.channels.values()]) list.all = [];
   }
 
   failed(error: unknown): void {

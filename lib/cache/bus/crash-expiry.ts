@@ -1,0 +1,58 @@
+import type { Moment } from '../base/moment.js';
+
+/** Its multiples spread the sequence numbers evenly between 0 and 1. */
+const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
+
+const MAX_SERIES = 16;
+
+/**
+ * A writer that ends without a leave may owe invalidations, so what was loaded until then expires within `crashTtlMs`,
+ * spread evenly. No value expires before it has that age, so repeated crashes cost no more than such a TTL. Nothing
+ * walks the entries: each read works out its own entry's time. Times are on the node's clock.
+ */
+export class CrashExpiry {
+  /** The entries that reads have found expired. Undefined until the first crash. */
+  count: number | undefined;
+  private lastAt = -Infinity;
+  /** Oldest first. The crashes of a series are less than `ttlMs` apart. */
+  private readonly series: { firstAt: number; lastAt: number }[] = [];
+  private readonly counted = new WeakSet<object>();
+
+  constructor(
+    private readonly clock: { now(): number },
+    private readonly ttlMs: number,
+  ) {}
+
+  /** Values from before this time may expire at any moment. They are served, but not fetched or built on. */
+  get doubtedBefore(): number {
+    return Math.min(this.lastAt, this.clock.now() - this.ttlMs);
+  }
+
+  record(): void {
+    const { series } = this;
+    const now = this.clock.now();
+    if (now < this.lastAt + this.ttlMs) series.at(-1)!.lastAt = now;
+    else series.push({ firstAt: now, lastAt: now });
+    // Merging errs towards an earlier expiry.
+    if (series.length > MAX_SERIES) series.splice(0, 2, { ...series[0]!, lastAt: series[1]!.lastAt });
+    this.lastAt = now;
+    this.count ??= 0;
+  }
+
+  isDoubted({ at }: Moment): boolean {
+    return at < this.lastAt && at < this.doubtedBefore;
+  }
+
+  /** Whether the entry has expired at least `staleMs` ago. Ask this last, since it counts the entry if so. */
+  hasExpired(entry: { readonly since: Moment }, staleMs = 0): boolean {
+    if (entry.since.at >= this.lastAt || this.clock.now() < this.expiryOf(entry.since) + staleMs) return false;
+    if (!this.counted.has(entry)) this.count!++;
+    this.counted.add(entry);
+    return true;
+  }
+
+  private expiryOf({ at, sequence }: Moment): number {
+    const { firstAt } = this.series.find(({ lastAt }) => at < lastAt)!;
+    return Math.max(at + this.ttlMs, firstAt + this.ttlMs * ((sequence * GOLDEN_RATIO) % 1));
+  }
+}

@@ -1,0 +1,38 @@
+import { LRUCache } from 'lru-cache';
+import type { CacheInternals, SilentDeparture } from '../../runtime/internal.js';
+import { type CacheTopic, type Invalidation, type MemberId, outerPathOf } from '../base/invalidation.js';
+import type { Subscriber } from './subscriber.js';
+
+const MAX_WRITERS = 1_024;
+
+/** A member that has invalidated in more namespaces counts for all. */
+const MAX_PATHS = 16;
+
+/** The outermost namespaces of a member's invalidations. Undefined stands for any. */
+interface Writer extends Record<CacheTopic, Set<string | undefined>> {
+  hasWrittenWhileEnding: boolean;
+}
+
+/** Remembers where each member has invalidated. */
+export class Writers {
+  private readonly writers = new LRUCache<MemberId, Writer>({ max: MAX_WRITERS });
+
+  constructor(private readonly internals: CacheInternals) {}
+
+  record(from: MemberId, topic: CacheTopic, invalidation: Invalidation): void {
+    if (!this.writers.has(from))
+      this.writers.set(from, { cache: new Set(), keyv: new Set(), hasWrittenWhileEnding: false });
+    const writer = this.writers.get(from)!;
+    const paths = writer[topic];
+    const path = outerPathOf(invalidation);
+    paths.add(paths.size < MAX_PATHS || paths.has(path) ? path : undefined);
+    writer.hasWrittenWhileEnding ||= this.internals.connectivity?.isEnding(from) === true;
+  }
+
+  /** Whether the member may owe this cache invalidations. An announced end counts as a leave, unless a write follows. */
+  mayOwe({ id, isReplica, hasAnnouncedEnd }: SilentDeparture, cache: Subscriber): boolean {
+    const writer = this.writers.get(id);
+    if (hasAnnouncedEnd && !writer?.hasWrittenWhileEnding) return false;
+    return isReplica || [...(writer?.[cache.topic] ?? [])].some(path => path === undefined || cache.uses(path));
+  }
+}
