@@ -8,8 +8,8 @@ import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
 import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
 
-async function start() {
-  const cluster = await startCaches(2, node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node))] }));
+async function start(options = {}) {
+  const cluster = await startCaches(2, node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node, options))] }));
   vi.useFakeTimers({ toFake: ['Date', 'performance'] });
   return { ...cluster, a: cluster.caches[0], b: cluster.caches[1] };
 }
@@ -87,7 +87,7 @@ it('forgets misses that no set follows', async () => {
 });
 
 it('flushes after a long outage', async () => {
-  const { a, b, deployment, network, instances } = await start();
+  const { a, b, deployment, network, instances } = await start({ crashTtlMs: Infinity });
   await b.set('k', 'old');
   network.partition([instances[1].host]);
   await a.del('k');
