@@ -1,0 +1,193 @@
+import { Keyv } from 'keyv';
+import { describe, expect, it } from 'vitest';
+import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { cacheInternalsOf, transportInternalsOf } from '../../../lib/runtime/internal.js';
+import { DNS_NAME, NodeCluster } from '../../support/nodes/node-cluster.js';
+
+const ROWS = Array.from({ length: 100 }, (_, i) => `row:${i}`);
+
+/** Two readers and a writer, which DNS lists. */
+async function start(options = {}, writerService = 'shop') {
+  const cluster = new NodeCluster();
+  const lines = [];
+  async function add(service = 'shop') {
+    const logger = { log: line => lines.push(line), warn() {}, error() {} };
+    const instance = await cluster.start({ service, logger, peers: [DNS_NAME] });
+    return Object.assign(instance, { cache: new GwyhCache(instance.node, { ttlMs: Infinity, ...options }) });
+  }
+  const [reader, other, writer] = [await add(), await add(), await add(writerService)];
+  await cluster.converge();
+  const pass = ms => cluster.pass(ms, 1_000);
+  const read = (value, cache = reader.cache, own = {}) =>
+    cluster.outcome(Promise.all(ROWS.map(key => cache.wrap(key, () => value, own))));
+  /** How many rows still have their old value. The others get the new one. */
+  const countOld = async (...where) => (await read('new', ...where)).filter(value => value === 'old').length;
+  return { cluster, lines, add, reader, other, writer, pass, read, countOld };
+}
+
+describe('after a replica has crashed', () => {
+  it('older entries expire evenly within 30 s, without a flush or `missed`', async () => {
+    const { cluster, lines, reader, writer, pass, read, countOld } = await start();
+    await read('old');
+    await pass(30_000);
+    const { flushes } = reader.cache.stats();
+    writer.crash();
+    await pass(8_000);
+    const counts = [await countOld()];
+    for (let i = 0; i < 8; i++) counts.push(await pass(5_000).then(() => countOld()));
+    expect([counts[0], counts.at(-1)]).toEqual([100, 0]);
+    expect(Math.max(...counts.slice(1).map((count, i) => counts[i] - count))).toBeLessThan(25);
+    expect(reader.cache.stats()).toMatchObject({ flushes, crashExpiries: 100 });
+    expect(cluster.missed).toEqual([]);
+    // One line from each survivor.
+    const line = expect.stringMatching(`"crashTtlMs".*"shop" on .*${writer.host}`);
+    expect(lines.filter(each => each.includes('crashTtlMs'))).toEqual([line, line]);
+  });
+
+  it.each([
+    ['5s', 20_000, 0],
+    [Infinity, 60_000, 100],
+  ])('a crashTtlMs of %s applies to the cache and the store', async (crashTtlMs, ms, old) => {
+    const { reader, writer, pass, read, countOld } = await start({ crashTtlMs });
+    const keyv = new Keyv(new GwyhKeyvStore(reader.node, { crashTtlMs }));
+    await read('old');
+    await Promise.all(ROWS.map(key => keyv.set(key, 'old')));
+    writer.crash();
+    await pass(ms);
+    expect(await countOld()).toBe(old);
+    expect((await keyv.get(ROWS)).filter(Boolean)).toHaveLength(old);
+  });
+
+  it('a Keyv store caches a key again whose earlier miss was never filled', async () => {
+    const { reader, writer, pass } = await start();
+    const keyv = new Keyv(new GwyhKeyvStore(reader.node));
+    await keyv.get('k');
+    writer.crash();
+    await pass(50_000);
+    for (let i = 0; i < 3; i++) if ((await keyv.get('k')) === undefined) await keyv.set('k', 'new');
+    expect(await keyv.get('k')).toBe('new');
+  });
+
+  it('an expired entry is served and refreshed for staleMs', async () => {
+    const { reader, writer, pass, read, countOld } = await start({ staleMs: '1m' });
+    await read('old');
+    await reader.cache.wrap('unread', () => 'old');
+    writer.crash();
+    await pass(50_000);
+    expect([await countOld(), await countOld()]).toEqual([100, 0]);
+    expect(reader.cache.stats()).toMatchObject({ staleHits: 100, crashExpiries: 100 });
+    await pass(60_000);
+    expect(await reader.cache.wrap('unread', () => 'new')).toBe('new');
+  });
+
+  it('a loader does not build on an entry that is about to expire', async () => {
+    const { reader, writer, pass, read } = await start();
+    await read('old');
+    await pass(30_000);
+    writer.crash();
+    await pass(16_000);
+    const page = () => Promise.all(ROWS.map(key => reader.cache.wrap(key, () => 'new')));
+    expect(await reader.cache.wrap('page', page)).not.toContain('old');
+  });
+
+  it('a loader gets such an entry if its load fails within staleMs', async () => {
+    const { reader, writer, pass, read } = await start({ staleMs: '1h' });
+    await read('old');
+    writer.crash();
+    await pass(50_000);
+    const page = () => reader.cache.wrap(ROWS[0], () => Promise.reject(new Error('The database is down.')));
+    expect(await reader.cache.wrap('page', page)).toBe('old');
+  });
+
+  it('`distribute` fetches no entry that is about to expire', async () => {
+    const { other, writer, pass, read, countOld } = await start({ distribute: true });
+    await pass(5_000);
+    await read('old', other.cache);
+    await pass(30_000);
+    writer.crash();
+    await pass(16_000);
+    expect(await countOld()).toBe(0);
+  });
+});
+
+it('repeated crashes expire no entry before it is as old as crashTtlMs', async () => {
+  const { add, reader, pass, read } = await start();
+  for (let i = 0; i < 9; i++) {
+    const victim = await add();
+    for (let j = 0; j < 5; j++) await pass(2_000).then(() => read('value'));
+    victim.crash();
+  }
+  expect(reader.cache.stats().loads).toBe(3 * ROWS.length);
+});
+
+it.each([
+  ['has never invalidated', 100, undefined],
+  ['has invalidated in another namespace', 100, 'mail'],
+  ['has invalidated in the same namespace', 0, 'shop'],
+])('the crash of another service that %s leaves %d entries', async (_, old, namespace) => {
+  const { reader, writer, pass, read, countOld } = await start({}, 'mail');
+  const cache = reader.cache.namespace('shop').namespace('books');
+  await read('old', cache);
+  if (namespace) void writer.cache.namespace(namespace).invalidate('x');
+  await pass(1_000);
+  writer.crash();
+  await pass(50_000);
+  expect(await countOld(cache)).toBe(old);
+});
+
+it.each([
+  ['a graceful stop', 100, ({ writer }) => writer.close()],
+  [
+    'an outage of 12 s',
+    100,
+    async ({ cluster, writer, pass }) => {
+      cluster.isolate(writer.node);
+      await pass(12_000);
+      cluster.network.heal();
+    },
+  ],
+  ['a kill after an announced end', 100, world => killWhileEnding(world, false)],
+  ['a kill after an announced end and a write', 0, world => killWhileEnding(world, true)],
+])('%s leaves %d entries', async (_, old, happen) => {
+  const world = await start();
+  await world.read('old');
+  await happen(world);
+  await world.pass(50_000);
+  expect(await world.countOld()).toBe(old);
+});
+
+async function killWhileEnding({ writer, pass }, writes) {
+  transportInternalsOf(writer.node).announceEnd();
+  await pass(1_000);
+  if (writes) void writer.cache.invalidate('x');
+  await pass(1_000);
+  writer.crash();
+}
+
+describe('once a cut-off writer is no longer expected back', () => {
+  /** Loads the rows in the last seconds of the partition. */
+  async function cutOffAndReplace(options) {
+    const world = await start(options);
+    const { cluster, add, writer, reader, pass, read } = world;
+    cluster.isolate(writer.node);
+    await pass(60_000);
+    await read('old');
+    writer.crash();
+    await add();
+    expect(await cluster.until(() => !cacheInternalsOf(reader.node).connectivity.isPartitioned)).toBe(true);
+    return world;
+  }
+
+  it('what was loaded in the meantime expires', async () => {
+    const { pass, countOld } = await cutOffAndReplace({});
+    await pass(30_000);
+    expect(await countOld()).toBe(0);
+  });
+
+  it('what was loaded in the meantime does not outlive partitionTtlMs', async () => {
+    const { pass, countOld } = await cutOffAndReplace({ partitionTtlMs: 150_000, crashTtlMs: Infinity });
+    expect(await countOld()).toBe(100);
+    await pass(150_000);
+    expect(await countOld()).toBe(0);
+  });
+});
