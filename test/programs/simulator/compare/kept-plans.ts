@@ -140,6 +140,15 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
       cache: { ...CACHE, options: { ttlMs: 600_000, partitionTtlMs: 2_000 }, listsOrm: false, rows: 20 },
     },
   },
+  'killed-writer': {
+    reason: 'A writer that is killed before it invalidates leaves its row stale until the TTL, as in 0.13.0.',
+    plan: {
+      ...CACHE_BASE,
+      cluster: { ...CLUSTER, listeners: 3, isOneService: true },
+      calls: { ...CACHE_BASE.calls, durationMs: 120_000 },
+      cache: { ...CACHE, listsOrm: false, invalidateMs: 5, killsWriterAtMs: 10_000 },
+    },
+  },
   'failed-recheck': {
     reason: 'A recheck ignores "staleMs" while the database is down, as in 0.9.0.',
     plan: {

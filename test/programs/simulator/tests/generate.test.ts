@@ -57,6 +57,7 @@ describe('drawPlan()', () => {
     ['partitionTtlMs in a partition', ({ cache, partition }) => partition && cache?.options.partitionTtlMs],
     ['staleMs in an outage', ({ cache }) => cache?.outage && cache.options.staleMs],
     ['commitLagMs with late commits', ({ cache }) => cache?.commitMs && cache.options.commitLagMs],
+    ['a writer that is killed before it invalidates', ({ cache }) => cache?.invalidateMs && cache.killsWriterAtMs],
     ['a mistake with transactions', ({ cache }) => cache?.hasMistake && cache.listsOrm],
     [
       'reads on a listener with long turns',

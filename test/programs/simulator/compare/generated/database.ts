@@ -21,12 +21,15 @@ export class Database {
   /** The times of each row's commits. A row's value is their number. */
   private readonly commits: number[][];
   private startedAt = 0;
+  /** The last row of the writer that was killed. A further write would hide that it is stale. */
+  private orphanedRow: number | undefined;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly plan: CachePlan,
     private readonly confirms: boolean,
     private readonly verifyDice: Dice,
+    private readonly kill: (writer: Application) => void,
   ) {
     this.commits = Array.from({ length: plan.rows }, () => []);
     const known = this.cacheOptions(cluster.library);
@@ -62,10 +65,16 @@ export class Database {
 
   private async write(user: Application, row: number, remembersList: boolean): Promise<void> {
     const { cluster, plan } = this;
-    if (plan.failsWrites && this.isDown) return;
+    if ((plan.failsWrites && this.isDown) || row === this.orphanedRow) return;
     const commit = (): void => void this.commits[row]!.push(cluster.now);
     if (plan.commitMs === 0) commit();
     else cluster.network.schedule(cluster.now + plan.commitMs, commit);
+    if (this.orphanedRow === undefined && cluster.now - this.startedAt >= (plan.killsWriterAtMs ?? Infinity)) {
+      this.orphanedRow = row;
+      return this.kill(user);
+    }
+    if (plan.invalidateMs) await cluster.sleep(plan.invalidateMs);
+    if (plan.invalidateMs && user.hasCrashed) return;
     const keys = plan.hasMistake && remembersList ? [`row:${row}`, FORGOTTEN_KEY] : [`row:${row}`];
     // An invalidation that fails shows in the staleness.
     await Promise.allSettled(keys.map(key => user.cache!.invalidate(key, { confirm: this.confirms })));

@@ -38,13 +38,28 @@ const MAX_BUSY_INSTANCES = 16;
 const SECOND_SEED = 2_000_240_000;
 /** Seeds the dice for the handlers' CPU time. */
 const THIRD_SEED = 3_000_001_000;
+/** Seeds the dice for the gap between a commit and its invalidation. */
+const FOURTH_SEED = 4_000_001_000;
+/** The reads go on for this long after a writer's kill, which is twice the time in which its row must expire. */
+const AFTER_KILL_MS = 100_000;
 /** The CPU time of one instance's handlers in all. It exceeds the promised 15 s, but not the timeout of a request. */
 const MAX_COMPUTE_MS = 25_000;
 
 /** The number and the list of releases decide the plan. Even numbers get a healthy network. */
 export function drawPlan(number: number): Plan {
   const plan = withDisturbances(new Dice(SECOND_SEED + number).fork(), drawBasePlan(number));
-  return withBusyHandlers(new Dice(THIRD_SEED + number).fork(), plan);
+  const busyPlan = withBusyHandlers(new Dice(THIRD_SEED + number).fork(), plan);
+  return withLateInvalidations(new Dice(FOURTH_SEED + number).fork(), busyPlan);
+}
+
+/** Leaves a gap between each commit and its invalidation. Where nothing else kills instances, a writer may die in it. */
+function withLateInvalidations(dice: Dice, plan: Plan): Plan {
+  if (plan.cache?.commitMs !== 0 || !dice.chance(0.6)) return plan;
+  const cache = { ...plan.cache, invalidateMs: dice.between(1, 50) };
+  const isDisturbed = plan.deploy || plan.shortage || plan.longTurns || plan.handlers.computeMs;
+  if (isDisturbed || !isSmall(plan) || !dice.chance(0.7)) return { ...plan, cache };
+  const killsWriterAtMs = dice.between(5_000, 20_000);
+  return { ...withSmallCalls(dice, plan, killsWriterAtMs + AFTER_KILL_MS), cache: { ...cache, killsWriterAtMs } };
 }
 
 function withDisturbances(dice: Dice, plan: Plan): Plan {

@@ -66,6 +66,11 @@ export class Fleet {
     if (!application.hasCrashed) this.recordEnd(application);
   }
 
+  kill(application: Application): void {
+    this.cluster.crash(application);
+    this.listed.delete(application.address);
+  }
+
   /** The library refers to open applications, which would fill the heap and meet those of later runs. */
   async dispose(): Promise<void> {
     for (const application of this.unclosed) void this.close(application);

@@ -52,7 +52,10 @@ export class PlanTrial {
     this.cluster = new Cluster(library, this.links, seed);
     this.messages = new Messages(this.cluster, plan);
     this.database =
-      plan.cache && new Database(this.cluster, plan.cache, plan.calls.confirms ?? false, this.dice.fork());
+      plan.cache &&
+      new Database(this.cluster, plan.cache, plan.calls.confirms ?? false, this.dice.fork(), writer =>
+        this.fleet.kill(writer),
+      );
     this.fleet = new Fleet(
       this.cluster,
       (role, host) => this.serviceOf(role, host),

@@ -103,6 +103,10 @@ export interface CachePlan {
   readonly loadMs: number;
   /** How long after its invalidation a write commits. With 0, it commits first. */
   readonly commitMs: number;
+  /** How long after its commit a write invalidates, if it commits first. */
+  readonly invalidateMs?: number;
+  /** The first writer from then on is killed between its commit and its invalidation. Its row is not written again. */
+  readonly killsWriterAtMs?: number;
   /** How often a handler reads the row that it has written. */
   readonly readsAfterWrite: number;
   /** Whether the application caches a list that most writes forget to invalidate. */

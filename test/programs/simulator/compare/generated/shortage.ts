@@ -55,23 +55,18 @@ export class Shortage {
   private async killAt(atMs: number): Promise<void> {
     await this.cluster.sleep(atMs);
     const victim = this.findVictim();
-    if (victim !== undefined) this.kill(victim);
+    if (victim !== undefined) this.fleet.kill(victim);
   }
 
   private async killAfterEvents(newService: NewService): Promise<void> {
     const victim = this.findVictim()!;
     await newService.emitUntilKill(victim, this.added!, this.plan.newServiceMs!);
-    this.kill(victim);
+    this.fleet.kill(victim);
     await drain(this.cluster, newService.deliveries);
   }
 
   private findVictim(): Application | undefined {
     const { listener, emitter } = this.fleet.places;
     return [...listener, ...emitter].findLast(each => each !== undefined && this.affects(each.host));
-  }
-
-  private kill(victim: Application): void {
-    this.cluster.crash(victim);
-    this.fleet.listed.delete(victim.address);
   }
 }
