@@ -45,14 +45,16 @@ export class CrashExpiry {
 
   /** Whether the entry has expired at least `staleMs` ago. Ask this last, since it counts the entry if so. */
   hasExpired(entry: { readonly since: Moment }, staleMs = 0): boolean {
-    if (entry.since.at >= this.lastAt || this.clock.now() < this.expiryOf(entry.since) + staleMs) return false;
+    return entry.since.at < this.lastAt && this.countIfDue(entry, staleMs);
+  }
+
+  private countIfDue(entry: { readonly since: Moment }, staleMs: number): boolean {
+    const { at, sequence } = entry.since;
+    const { firstAt } = this.series.find(({ lastAt }) => at < lastAt)!;
+    const expiresAt = Math.max(at + this.ttlMs, firstAt + this.ttlMs * ((sequence * GOLDEN_RATIO) % 1));
+    if (this.clock.now() < expiresAt + staleMs) return false;
     if (!this.counted.has(entry)) this.count!++;
     this.counted.add(entry);
     return true;
-  }
-
-  private expiryOf({ at, sequence }: Moment): number {
-    const { firstAt } = this.series.find(({ lastAt }) => at < lastAt)!;
-    return Math.max(at + this.ttlMs, firstAt + this.ttlMs * ((sequence * GOLDEN_RATIO) % 1));
   }
 }
