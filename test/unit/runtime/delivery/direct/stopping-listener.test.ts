@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhServer } from '../../../../../lib/index.js';
+import { createComputingCluster } from '../../../../support/nodes/computing-cluster.js';
 import { NodeCluster } from '../../../../support/nodes/node-cluster.js';
 
 const COUNT = 400;
@@ -49,6 +50,23 @@ describe('a listener that stops', () => {
     expect(lost).toBeGreaterThan(COUNT / 2);
     expect(sender.metrics().broadcastsUndelivered).toBe(hasOther ? 0 : lost);
     expect(discards(cluster)).toEqual([expect.stringMatching(`"billing" .* with ${lost} events outstanding`)]);
+  });
+
+  it('loses the rest of a burst that its computing handlers have left with the sender, which counts it', async () => {
+    const { cluster, start: add } = createComputingCluster();
+    const worker = await add('billing', ({ onEvent, onRequest }) => [onEvent('index', 10), onRequest('count', 0)]);
+    const [api] = [await add('orders'), await add('mail')];
+    await cluster.pass(3_000, 50);
+    for (let id = 0; id < 1_200; id++) void api.emit('index', 'x'.repeat(2_000));
+    await cluster.pass(2_000, 50);
+    await cluster.outcome(Promise.resolve(worker.server.close()).then(() => worker.node.close()));
+    await cluster.pass(2_000, 50);
+    const lost = 1_200 - worker.started.length;
+    expect(lost).toBeGreaterThan(100);
+    // The last events that it has taken in may be unconfirmed.
+    const counted = api.node.metrics().broadcastsUndelivered;
+    expect(counted - lost).toSatisfy(extra => extra >= 0 && extra < 32);
+    expect(discards(cluster)).toEqual([expect.stringContaining(`${counted} events outstanding`)]);
   });
 
   it('draws no warning if it keeps up with steady events', async () => {
