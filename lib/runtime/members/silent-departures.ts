@@ -1,8 +1,8 @@
 import type { MemberEvent, NodeId } from '../../engine/index.js';
 import type { Clock } from '../base/coalescer.js';
 
-/** A member that is down gets this long to return, ms. With the time to detect it, that spares an outage of 12 s. */
-const RETURN_MS = 8_000;
+/** A member that is down gets this long to return, ms. In an outage of 12 s, it can be down for almost 9 s. */
+const RETURN_MS = 10_000;
 
 export interface SilentDeparture {
   readonly id: NodeId;
@@ -58,12 +58,10 @@ export class SilentDepartures {
   }
 
   private report(departure: SilentDeparture): void {
-    if (this.host.isMissing(departure.id)) {
-      this.expected.set(departure.id, departure);
-    } else if (!departure.hasAnnouncedEnd) {
-      this.expected.delete(departure.id);
-      this.givenUpAt = this.clock.now();
-    }
+    const isExpected = this.host.isMissing(departure.id);
+    if (isExpected) this.expected.set(departure.id, departure);
+    else this.expected.delete(departure.id);
+    if (!isExpected && !departure.hasAnnouncedEnd) this.givenUpAt = this.clock.now();
     this.host.report(departure);
   }
 }

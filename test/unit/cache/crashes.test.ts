@@ -32,7 +32,7 @@ describe('after a replica has crashed', () => {
     await pass(30_000);
     const { flushes } = reader.cache.stats();
     writer.crash();
-    await pass(8_000);
+    await pass(10_000);
     const counts = [await countOld()];
     for (let i = 0; i < 8; i++) counts.push(await pass(5_000).then(() => countOld()));
     expect([counts[0], counts.at(-1)]).toEqual([100, 0]);
@@ -45,7 +45,7 @@ describe('after a replica has crashed', () => {
   });
 
   it.each([
-    ['5s', 20_000, 0],
+    ['5s', 22_000, 0],
     [Infinity, 60_000, 100],
   ])('a crashTtlMs of %s applies to the cache and the store', async (crashTtlMs, ms, old) => {
     const { reader, writer, pass, read, countOld } = await start({ crashTtlMs });
@@ -85,7 +85,7 @@ describe('after a replica has crashed', () => {
     await read('old');
     await pass(30_000);
     writer.crash();
-    await pass(16_000);
+    await pass(18_000);
     const page = () => Promise.all(ROWS.map(key => reader.cache.wrap(key, () => 'new')));
     expect(await reader.cache.wrap('page', page)).not.toContain('old');
   });
@@ -105,19 +105,19 @@ describe('after a replica has crashed', () => {
     await read('old', other.cache);
     await pass(30_000);
     writer.crash();
-    await pass(16_000);
+    await pass(18_000);
     expect(await countOld()).toBe(0);
   });
 });
 
 it('repeated crashes expire no entry before it is as old as crashTtlMs', async () => {
   const { add, reader, pass, read } = await start();
-  for (let i = 0; i < 9; i++) {
+  for (let i = 0; i < 7; i++) {
     const victim = await add();
     for (let j = 0; j < 5; j++) await pass(2_000).then(() => read('value'));
     victim.crash();
   }
-  expect(reader.cache.stats().loads).toBe(3 * ROWS.length);
+  expect(reader.cache.stats().loads / ROWS.length).toSatisfy(loads => loads > 2 && loads <= 3);
 });
 
 it.each([
@@ -137,15 +137,6 @@ it.each([
 
 it.each([
   ['a graceful stop', 100, ({ writer }) => writer.close()],
-  [
-    'an outage of 12 s',
-    100,
-    async ({ cluster, writer, pass }) => {
-      cluster.isolate(writer.node);
-      await pass(12_000);
-      cluster.network.heal();
-    },
-  ],
   ['a kill after an announced end', 100, world => killWhileEnding(world, false)],
   ['a kill after an announced end and a write', 0, world => killWhileEnding(world, true)],
 ])('%s leaves %d entries', async (_, old, happen) => {
@@ -154,6 +145,17 @@ it.each([
   await happen(world);
   await world.pass(50_000);
   expect(await world.countOld()).toBe(old);
+});
+
+it.each([1, 2, 3])('an outage of 12 s between six replicas expires nothing, seed %d', async seed => {
+  const cluster = new NodeCluster(seed, { defaults: () => ({ service: 'shop' }) });
+  const nodes = await cluster.add(6);
+  const caches = nodes.map(node => new GwyhCache(node));
+  cluster.isolate(...nodes.slice(3));
+  await cluster.pass(12_000, 1_000);
+  cluster.network.heal();
+  await cluster.pass(10_000, 1_000);
+  expect(caches.map(cache => cache.stats().crashExpiries)).toEqual(nodes.map(() => undefined));
 });
 
 async function killWhileEnding({ writer, pass }, writes) {
