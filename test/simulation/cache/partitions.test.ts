@@ -18,7 +18,8 @@ async function setUp(size, loss = 0) {
   const cluster = new NodeCluster(1, { conditions: { loss }, defaults: () => ({ service: 'shop' }) });
   const start = async (options = {}) => {
     const instance = await cluster.start({ peers: cluster.running.slice(0, 2).map(({ host }) => host), ...options });
-    return Object.assign(instance, { cache: new GwyhCache(instance.node) });
+    // Old entries must survive a long partition, to show what its end does to them.
+    return Object.assign(instance, { cache: new GwyhCache(instance.node, { crashTtlMs: Infinity }) });
   };
   /** Lets time pass, and returns the values that the instances had meanwhile. */
   const observe = async (instances, ms) => {
