@@ -166,20 +166,20 @@ async function killWhileEnding({ writer, pass }, writes) {
   writer.crash();
 }
 
-describe('once a cut-off writer is no longer expected back', () => {
-  /** Loads the rows in the last seconds of the partition. */
-  async function cutOffAndReplace(options) {
-    const world = await start(options);
-    const { cluster, add, writer, reader, pass, read } = world;
-    cluster.isolate(writer.node);
-    await pass(60_000);
-    await read('old');
-    writer.crash();
-    await add();
-    expect(await cluster.until(() => !cacheInternalsOf(reader.node).connectivity.isPartitioned)).toBe(true);
-    return world;
-  }
+/** Loads the rows in the last seconds of the partition. */
+async function cutOffAndReplace(options) {
+  const world = await start(options);
+  const { cluster, add, writer, reader, pass, read } = world;
+  cluster.isolate(writer.node);
+  await pass(60_000);
+  await read('old');
+  writer.crash();
+  await add();
+  expect(await cluster.until(() => !cacheInternalsOf(reader.node).connectivity.isPartitioned)).toBe(true);
+  return world;
+}
 
+describe('once a cut-off writer is no longer expected back', () => {
   it('what was loaded in the meantime expires', async () => {
     const { pass, countOld } = await cutOffAndReplace({});
     await pass(30_000);
