@@ -122,9 +122,12 @@ describe('an application whose shutdown outlasts the grace period', () => {
     await network.run(100);
     writer.link.isCut = true;
     await network.until(reader.cache.invalidate('other', { confirm: true, timeoutMs: 200 }));
-    await network.run(60_000);
-    expect(changes).toEqual(['left']);
+    await network.run(12_000);
     expect(reader.cache.has('row')).toBe(true);
+    await network.run(48_000);
+    expect(changes).toEqual(['left']);
+    // It was still writing, so `crashTtlMs` applies.
+    expect(reader.cache.has('row')).toBe(false);
     expect(reader.logger.of('warn')).toEqual([]);
   });
 
