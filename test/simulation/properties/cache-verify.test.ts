@@ -22,7 +22,7 @@ const WORKLOADS = {
  * Returns all reported keys, which the warnings' throttle would hide. A node cannot know of a writer that has been cut off
  * since its start, so it rightly reports the entries which that writer leaves stale. Those are left out.
  */
-async function verify(name, seed) {
+async function verify(name, seed, options = {}) {
   const reports = [];
   for (const method of ['reportFinding', 'reportUnstable'])
     vi.spyOn(CheckLog.prototype, method).mockImplementation(function ({ key }) {
@@ -31,6 +31,7 @@ async function verify(name, seed) {
   const { stale, invalid, faults, writesOfStrangers } = await WORKLOADS[name](seed, {
     verify: 1,
     logger: { warn() {} },
+    ...options,
   });
   const keys = reports.filter(({ key, nodeId }) => !writesOfStrangers?.has(`${nodeId} ${key}`)).map(({ key }) => key);
   return { keys, faults: stale ?? invalid ?? faults };
@@ -55,6 +56,7 @@ it.each([
   vi.spyOn(Writer.prototype, 'invalidate').mockImplementation(async function (invalidation, settings) {
     if (!removed.test(invalidation.id)) await invalidate.call(this, invalidation, settings);
   });
-  const { keys } = await verify(name, 1);
+  // A wrong entry that expires after a crash is no longer there to be found.
+  const { keys } = await verify(name, 1, { crashTtlMs: Infinity });
   expect(keys).toContainEqual(expect.stringMatching(removed));
 });
