@@ -147,16 +147,20 @@ it.each([
   expect(await world.countOld()).toBe(old);
 });
 
-it.each([1, 2, 3])('an outage of 12 s between six replicas expires nothing, seed %d', async seed => {
-  const cluster = new NodeCluster(seed, { defaults: () => ({ service: 'shop' }) });
-  const nodes = await cluster.add(6);
-  const caches = nodes.map(node => new GwyhCache(node));
-  cluster.isolate(...nodes.slice(3));
-  await cluster.pass(12_000, 1_000);
-  cluster.network.heal();
-  await cluster.pass(10_000, 1_000);
-  expect(caches.map(cache => cache.stats().crashExpiries)).toEqual(nodes.map(() => undefined));
-});
+it.each([1_000, 2_300, 3_600, 4_900])(
+  'an outage of 12 s between six replicas expires nothing, after %d ms',
+  async ms => {
+    const cluster = new NodeCluster(1, { defaults: () => ({ service: 'shop' }) });
+    const nodes = await cluster.add(6);
+    const caches = nodes.map(node => new GwyhCache(node));
+    await cluster.pass(ms, 100);
+    cluster.isolate(...nodes.slice(3));
+    await cluster.pass(12_000, 1_000);
+    cluster.network.heal();
+    await cluster.pass(10_000, 1_000);
+    expect(caches.map(cache => cache.stats().crashExpiries)).toEqual(nodes.map(() => undefined));
+  },
+);
 
 async function killWhileEnding({ writer, pass }, writes) {
   transportInternalsOf(writer.node).announceEnd();
