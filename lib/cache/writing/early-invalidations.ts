@@ -19,8 +19,11 @@ export class EarlyInvalidations {
   private state: 'due' | 'sent' | 'closed' = 'due';
   private allowance = FIRST_ALLOWANCE;
   private hasAwaited = false;
-  /** Whether the call may have committed something outside its open transaction, since it last sent them. */
-  private mayHaveCommitted = false;
+  /**
+   * A transaction's first message gets them, since the call may have written before it, or on another connection.
+   * Further ones do not, or an import that reports its progress would keep all caches empty.
+   */
+  private isFirstInTransaction = true;
 
   /** @param send must not throw. */
   constructor(
@@ -36,13 +39,14 @@ export class EarlyInvalidations {
 
   /** Call when a transaction begins or ends within the call. */
   noteTransaction(): void {
-    this.mayHaveCommitted = this.hasAwaited;
+    this.isFirstInTransaction = true;
   }
 
   beforeMessage(isBeforeCommit: boolean): void {
-    if (this.state !== 'due' || (isBeforeCommit && !this.mayHaveCommitted)) return;
+    const mayHaveCommitted = !isBeforeCommit || (this.isFirstInTransaction && this.hasAwaited);
+    this.isFirstInTransaction = false;
+    if (this.state !== 'due' || !mayHaveCommitted) return;
     this.state = 'sent';
-    this.mayHaveCommitted = false;
     // After an `await`, the method may have written again.
     void Promise.resolve().then(() => {
       if (this.state === 'sent') this.state = 'due';

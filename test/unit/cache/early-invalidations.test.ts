@@ -241,6 +241,17 @@ describe("an ORM's transaction", () => {
     expect(await costOf(work)).toBe((await costOf(nothing)) + 1);
   });
 
+  it('invalidates before its first message, which may follow a write on another connection', async () => {
+    await writer.prices.change(() =>
+      writer.db.transaction(async () => {
+        await nothing();
+        await emit();
+        await cluster.settle();
+      }),
+    );
+    expect(new Set(seen)).toEqual(new Set([price]));
+  });
+
   it.each([
     ['from a hook after its commit', (db, send) => db.transaction(nothing, { afterCommit: send })],
     ['after its end', (db, send) => db.transaction(nothing).then(send)],
