@@ -90,7 +90,7 @@ export class InvalidationBus {
     // Those with a digest are mostly fills, and would evict newer values.
     const isRepeated = this.joinState.isAlone && invalidation.digest === undefined;
     if (isRepeated && this.sentWhileIsolated.length < MAX_REPEATS) this.sentWhileIsolated.push(payload);
-    this.totals[topic].invalidationsSent++;
+    if (!invalidation.isAlias) this.totals[topic].invalidationsSent++;
     return this.channel.broadcast(payload);
   }
 
@@ -115,6 +115,7 @@ export class InvalidationBus {
   private receive(payload: Uint8Array, from: MemberId, carrier: 'broadcast' | 'request'): void {
     const message = decode(payload);
     if (message === undefined) return this.flush('unreadable');
+    if (message.invalidation.isAlias) return;
     // A confirmed invalidation arrives in both ways.
     if (carrier === 'broadcast') this.totals[message.topic].invalidationsReceived++;
     this.writers.record(from, message.topic, message.invalidation);

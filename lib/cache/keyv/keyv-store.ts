@@ -98,7 +98,10 @@ export class GwyhKeyvStore extends EventEmitter {
       has: (store, key) => (key === 'stats' ? store.beginActingAsKeyv(node) : key in store),
       // A trap, because a subclass that declares the field would replace a setter.
       defineProperty(store, key, descriptor) {
-        if (key === 'namespace') store.keyv.namespace = descriptor.value as string | undefined;
+        if (key === 'namespace') {
+          store.keyv.namespace = descriptor.value as string | undefined;
+          store.entries.wasUnnamed = false;
+        }
         return Reflect.defineProperty(store, key, descriptor);
       },
     });
@@ -185,7 +188,7 @@ export class GwyhKeyvStore extends EventEmitter {
    * member that does not answer, and then yields the keys that it is known to have set.
    */
   async *iterator<Value>(): AsyncGenerator<[key: string, value: Value], void> {
-    const prefix = this.namespace ? `${this.namespace}:` : '';
+    const prefix = this.keyv.namespace ? `${this.keyv.namespace}:` : '';
     for await (const [key, held] of this.entries.iterator()) {
       const data = held ?? HELD_ELSEWHERE;
       if (this.isInCacheModule) {
@@ -211,8 +214,9 @@ export class GwyhKeyvStore extends EventEmitter {
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';
       this.keyv.ttl = this.entries.parseTtl(findModuleOption(node, this, 'ttl'));
-      this.namespace ||= findModuleOption(node, this, 'namespace')?.toString();
-      this.keyv.namespace = this.namespace;
+      this.keyv.namespace = this.namespace || findModuleOption(node, this, 'namespace')?.toString();
+      // Most releases of CacheModule set the namespace next.
+      this.entries.wasUnnamed = !this.namespace && Boolean(this.keyv.namespace);
       this.owesTtlWarning = cacheInternalsOf(node).listProviders === undefined;
       this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
     }

@@ -1,8 +1,11 @@
 // What older releases do with the store. `npm run test:system -- cache-manager` runs the releases themselves.
 import { Test } from '@nestjs/testing';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { InvalidationBus } from '../../../lib/cache/bus/invalidation-bus.js';
+import { decode } from '../../../lib/cache/bus/invalidation-codec.js';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { cacheInternalsOf } from '../../../lib/runtime/internal.js';
 import { startCaches } from '../../support/nodes/cache-cluster.js';
 import { startCluster } from '../nest/applications.js';
 
@@ -27,4 +30,42 @@ it('the store has the URL that Keyv 4 searches, and does not report the prefix t
   expect(caches[0].opts.url.includes('redis')).toBe(false);
   await caches[0].delete('undefined:price');
   expect(instances[0].warnings).toEqual([]);
+});
+
+describe.each([
+  ['a key', 'list'],
+  ['a key that is hashed', 'x'.repeat(300)],
+  ['a key that is hashed only with the namespace', 'x'.repeat(250)],
+])('where CacheModule sets no namespace, %s', (_kind, key) => {
+  it.each([
+    ['delete', store => store.delete(key)],
+    ['set', store => store.set(key, 2)],
+    ['clear', store => store.clear()],
+  ])('is dropped by %s() in both directions during an upgrade from 0.13.0', async (_method, write) => {
+    const { caches, instances, settle } = await startCaches(2, node => new GwyhKeyvStore(node));
+    const [upgraded, older] = caches;
+    cacheInternalsOf(instances[0].node).listProviders = () => [{ stores: [upgraded], namespace: 'users' }];
+    expect(caches.every(store => 'stats' in store)).toBe(true);
+    // Release 0.13.0 has no namespace here, and does not know the flag of an alias.
+    const bus = InvalidationBus.of(instances[1].node);
+    bus['channel'].onBroadcast((payload, { origin }) => bus.deliver('keyv', decode(payload).invalidation, origin.id));
+    for (const [writer, reader] of [caches, [older, upgraded]]) {
+      await reader.set(key, 1);
+      await settle();
+      expect(await reader.get(key)).toBe(1);
+      await write(writer);
+      await settle();
+      expect(await reader.get(key)).toBeUndefined();
+    }
+  });
+});
+
+it('a store without a namespace skips what is repeated for release 0.13.0', async () => {
+  const { caches, instances, settle } = await startCaches(2, node => new GwyhKeyvStore(node));
+  cacheInternalsOf(instances[0].node).listProviders = () => [{ stores: [caches[0]], namespace: 'users' }];
+  expect(caches.every(store => 'stats' in store)).toBe(true);
+  await caches[1].set('list', 1);
+  await caches[0].clear();
+  await settle();
+  expect(await caches[1].get('list')).toBe(1);
 });
