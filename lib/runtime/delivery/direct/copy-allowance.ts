@@ -1,8 +1,5 @@
 import { FAR_MS, type GwyhEngine } from '../../../engine/index.js';
-import type { Audience } from './audiences.js';
-
-/** Up to this many listeners, an emitter sends the copies at any rate, unless the audience is dense. */
-export const MANY_LISTENERS = 64;
+import { type Audience, MANY_LISTENERS } from './audiences.js';
 
 /**
  * What an emitter uploads in one second to a dense audience, or to a larger one that is half of the cluster. This fits 10 Mbit/s. It grows

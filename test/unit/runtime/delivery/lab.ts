@@ -75,6 +75,7 @@ class Member {
   path = 'responsive';
   service = 'shop';
   tags = {};
+  roundTrip = { minimumMs: 1 };
   isAcknowledged = false;
   /** Whether group events stay in the queue of its stream. */
   isCongested = false;
