@@ -11,9 +11,12 @@ const OPTIONS = {
   replicas: { type: 'string', default: '32' },
   bystanders: { type: 'string', default: '34' },
   loops: { type: 'string', default: '40' },
+  /** Events a second, of all replicas together. */
+  rate: { type: 'string', default: '10' },
+  /** Seconds of events before the shortage. Without bystanders, the replicas need them to begin sending directly. */
+  'warm-up': { type: 'string', default: '0' },
 } as const;
 
-const EVENTS_PER_SECOND = 10;
 /** It ends with this process at the latest. */
 const BUSY_LOOP = 'while kill -0 $PPID; do :; done';
 
@@ -33,7 +36,8 @@ await runWithChildren(() =>
     for (const pid of replicas.pids) execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core!, `${pid}`]);
     await pause(10_000);
 
-    await replicas.emit(EVENTS_PER_SECOND);
+    await replicas.emit(Number(values.rate));
+    await pause(1_000 * Number(values['warm-up']));
     const loops = Array.from({ length: Number(values.loops) }, () =>
       startProgram('taskset', ['--cpu-list', core!, 'sh', '-c', BUSY_LOOP]),
     );
