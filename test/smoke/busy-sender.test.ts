@@ -41,10 +41,10 @@ describe('a sender whose events most of the cluster handles', () => {
 
   it('keeps its route near that rate, and gossips again below it', async () => {
     const { emit } = await startFleet();
-    const wavering = repeat(2, [2_000, 2_000, 2_000, 6_000, 6_000, 6_000]).flat();
-    expect(await emit(wavering)).toEqual(repeat(12, 'gossip'));
+    const wavering = [...repeat(4, 12_000), ...repeat(5, 500)];
+    expect(await emit(wavering)).toEqual(repeat(9, 'gossip'));
     await emit(repeat(10, 500));
-    expect(await emit(wavering)).toEqual(repeat(12, 'direct'));
+    expect(await emit(wavering)).toEqual(repeat(9, 'direct'));
     expect((await emit(repeat(12, 8_000))).at(-1)).toBe('gossip');
   });
 
