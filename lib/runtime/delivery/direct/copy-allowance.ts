@@ -33,13 +33,12 @@ export class CopyAllowance {
   /** Set while the link counts as thin: when this period began, and what copies would have cost since. */
   private thin: { readonly since: number; bytes: number } | undefined;
 
-  constructor(private readonly engine: Pick<GwyhEngine, 'links' | 'unicast'>) {}
+  constructor(private readonly engine: Pick<GwyhEngine, 'links' | 'pressure' | 'unicast'>) {}
 
   /** Counts an event, and returns whether the emitter should send each listener a copy. */
   admits(audience: Audience, payloadBytes: number, now: number): boolean {
     if (audience.size <= MANY_LISTENERS && !audience.isDense) return true;
-    // Distant listeners may share a link, which gossip crosses less often.
-    const isWorthwhile = !audience.isDense || audience.lane.frequency.count(this.isNearby(audience), now);
+    const isWorthwhile = !audience.isDense || this.admitsDense(audience, now);
     if (now - this.secondAt >= SECOND_MS) this.beginSecond(audience, now);
     const bytes = audience.size * (payloadBytes + COPY_OVERHEAD_BYTES);
     const share = bytes / this.allowanceFor(audience);
@@ -49,6 +48,12 @@ export class CopyAllowance {
     this.share += share;
     if (this.share > 1) this.gossipUntil = now + GOSSIP_MS;
     return isWorthwhile && now >= this.gossipUntil;
+  }
+
+  /** Gossip crosses a link to distant listeners less often, and uploads less over one that has been congested. */
+  private admitsDense(audience: Audience, now: number): boolean {
+    const isBusy = audience.lane.frequency.count(this.isNearby(audience), now);
+    return isBusy && now - this.engine.pressure.congestedAt >= THIN_LINK_MS;
   }
 
   private beginSecond(audience: Audience, now: number): void {
