@@ -62,6 +62,8 @@ interface Entry extends Written {
 export class KeyvEntries implements Subscriber {
   readonly topic = 'keyv';
   namespace: string | undefined;
+  /** What Keyv puts before each key if it has no namespace. */
+  defaultPrefix = '';
   onFirstHit: (() => void) | undefined;
   onFirstMissOrSet: (() => void) | undefined;
   private readonly entries: ExpiringTable<Entry>;
@@ -103,9 +105,11 @@ export class KeyvEntries implements Subscriber {
     this.counters.misses++;
     const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, momentOf(this.node.clock));
     // Otherwise all values of a busy key, whose fills are never all closed, would be hidden.
-    const { freshness } = this.client;
+    const { freshness, crashes } = this.client;
     const isUseless =
-      freshness.hidesForLong(fills.since) || freshness.hasOutlived(fills.since, this.settings.partitionTtlMs);
+      freshness.hidesForLong(fills.since) ||
+      crashes.isDoubted(fills.since) ||
+      freshness.hasOutlived(fills.since, this.settings.partitionTtlMs);
     if (isUseless) fills.restart(momentOf(this.node.clock));
     fills.open(performance.now());
     this.fills.set(id, fills);
@@ -156,7 +160,7 @@ export class KeyvEntries implements Subscriber {
 
   async delete(key: string): Promise<boolean> {
     const id = idOf(this.path, key);
-    this.names.check('key', this.withoutNamespace(key));
+    this.names.check('invalidation', 'key', this.withoutNamespace(key));
     const entry = this.findHeld(id);
     if (entry !== undefined) entry.isOverwritten = true;
     await this.client.invalidate({ kind: 'key', id });
@@ -205,8 +209,12 @@ export class KeyvEntries implements Subscriber {
     this.client.recordFlush(reason, dropped);
   }
 
+  uses(path: string): boolean {
+    return path === this.path;
+  }
+
   stats(): GwyhCacheStats {
-    return statsOf(this.entries, this.counters, this.client.sendErrors, this.settings.maxBytes);
+    return statsOf(this.entries, this.counters, this.client, this.settings.maxBytes);
   }
 
   inspect(id: string): EntryFacts | undefined {
@@ -288,13 +296,14 @@ export class KeyvEntries implements Subscriber {
     this.onFirstMissOrSet?.();
     this.onFirstMissOrSet = undefined;
     // The key of CacheInterceptor is a URL, which the client has built. `trackBy()` often adds a prefix to it.
-    this.names.check('key', name.split(/(?:^|[: ])\//, 1)[0]!);
+    this.names.check('read', 'key', name.split(/(?:^|[: ])\//, 1)[0]!);
   }
 
   /** The key as the application has written it. Keyv passes on a key that is no string, if it adds no namespace. */
   private withoutNamespace(key: string): string {
     const text = String(key);
-    return this.namespace && text.startsWith(`${this.namespace}:`) ? text.slice(this.namespace.length + 1) : text;
+    const prefix = this.namespace ? `${this.namespace}:` : this.defaultPrefix;
+    return text.startsWith(prefix) ? text.slice(prefix.length) : text;
   }
 
   private countFill(isStored: boolean): void {
@@ -350,10 +359,11 @@ export class KeyvEntries implements Subscriber {
   }
 
   /** Expires an entry 1 ms before Keyv would, which would call `delete()` and so evict it everywhere. */
-  private isUsable({ since, expiresAt, recheckAt }: Entry): boolean {
+  private isUsable(entry: Entry): boolean {
+    const { since, expiresAt, recheckAt } = entry;
     if (this.client.freshness.hasOutlived(since, this.settings.partitionTtlMs)) return false;
     if (recheckAt !== Infinity && this.node.clock.now() >= recheckAt) return false;
-    return Date.now() < expiresAt && !this.client.isBypassing;
+    return Date.now() < expiresAt && !this.client.isBypassing && !this.client.crashes.hasExpired(entry);
   }
 
   private overtakeFills(invalidation: Invalidation): void {

@@ -24,6 +24,8 @@ export function warnOfJoinedTests(node: StatusHost, settings: NodeSettings): voi
       'This test has joined another process, such as a parallel test file or a dev server. The two receive each ' +
         "other's events, and invalidate each other's caches. Isolate your tests with GWYH_BIND=127.0.0.1:0 and " +
         'GWYH_PEERS=[], or start them with createTestCluster().',
+      // The logger of Nest's testing module prints only errors.
+      'error',
     );
   });
 }

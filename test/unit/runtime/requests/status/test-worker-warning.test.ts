@@ -16,7 +16,8 @@ function countWarnings(options = {}, member = {}) {
     return () => listeners.delete(listener);
   });
   const lines = [];
-  const node = new GwyhNode({ logger: { log() {}, warn: line => lines.push(line), error() {} }, ...options });
+  // Like the logger of Nest's testing module.
+  const node = new GwyhNode({ logger: { log() {}, warn() {}, error: line => lines.push(line) }, ...options });
   for (const id of [`${node.id}-a`, `${node.id}-b`]) {
     for (const listener of listeners) listener({ id, zone: 'default', tags: {}, ...member });
   }
