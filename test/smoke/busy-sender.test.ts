@@ -73,6 +73,13 @@ describe('a sender whose events most of the cluster handles', () => {
     expect((await emit(repeat(10, 500))).at(-1)).toBe(route);
   });
 
+  it('gossips while its links lose datagrams', async () => {
+    const { cluster, emit } = await startFleet();
+    cluster.network.conditions = () => ({ latencyMs: 0.2, loss: 0.1 });
+    await emit(repeat(100, 10));
+    expect(await emit(repeat(15, 500))).toEqual(repeat(15, 'gossip'));
+  });
+
   it('sends directly to 64 listeners, but not to 65', async () => {
     const { cluster, listeners, emit } = await startFleet(65);
     expect(await emit(repeat(10, 300))).toEqual(repeat(10, 'gossip'));
@@ -84,8 +91,9 @@ describe('a sender whose events most of the cluster handles', () => {
 describe('while a sender changes its route under packet loss', () => {
   it.each([7, 8, 9, 12])('all listeners get its %i events in order, although it then crashes', async count => {
     const { cluster, handled, emit } = await startFleet();
+    await emit(repeat(6, 300));
     cluster.network.conditions = () => ({ latencyMs: 0.2, loss: 0.1 });
-    await emit([...repeat(count - 1, 300), 1]);
+    await emit([...repeat(count - 7, 300), 1]);
     cluster.instances[0].crash();
     await cluster.pass(15_000, 500);
     expect(handled).toEqual(repeat(17, [...Array(count).keys()]));
@@ -101,9 +109,9 @@ describe('while a sender changes its route under packet loss', () => {
       return bytes();
     });
     await cluster.pass(3_000, 1_000);
-    cluster.network.conditions = () => ({ latencyMs: 0.2, loss: 0.1 });
     const reads = [];
     for (const [i, node] of listeners.entries()) {
+      if (i === 6) cluster.network.conditions = () => ({ latencyMs: 0.2, loss: 0.1 });
       const read = () => caches[i].wrap('row', () => row);
       await cluster.outcome(read());
       reads.push(await cluster.outcome(node.request('write', bytes()).then(read)));

@@ -1,4 +1,4 @@
-import { FAR_MS, type GwyhEngine } from '../../../engine/index.js';
+import { FAR_MS, type GwyhEngine, type Peer } from '../../../engine/index.js';
 import { type Audience, MANY_LISTENERS } from './audiences.js';
 
 /**
@@ -12,6 +12,9 @@ const SECOND_MS = 1_000;
 /** The allowance on a link that copies have filled. It holds for periods of this many ms. */
 const THIN_LINK_BYTES = 131_072;
 const THIN_LINK_MS = 600_000;
+
+/** A link that loses more may be full, so the listeners behind it do not count as nearby. */
+const MAX_LOSS = 0.01;
 
 /** Stands for a copy's headers, its ack, and the CPU time of a datagram. */
 const COPY_OVERHEAD_BYTES = 256;
@@ -33,12 +36,13 @@ export class CopyAllowance {
   /** Set while the link counts as thin: when this period began, and what copies would have cost since. */
   private thin: { readonly since: number; bytes: number } | undefined;
 
-  constructor(private readonly engine: Pick<GwyhEngine, 'links' | 'pressure' | 'unicast'>) {}
+  constructor(private readonly engine: Pick<GwyhEngine, 'links' | 'unicast'>) {}
 
   /** Counts an event, and returns whether the emitter should send each listener a copy. */
   admits(audience: Audience, payloadBytes: number, now: number): boolean {
     if (audience.size <= MANY_LISTENERS && !audience.isDense) return true;
-    const isWorthwhile = !audience.isDense || this.admitsDense(audience, now);
+    // Distant listeners may share a link, which gossip crosses less often.
+    const isWorthwhile = !audience.isDense || audience.lane.frequency.count(this.isNearby(audience), now);
     if (now - this.secondAt >= SECOND_MS) this.beginSecond(audience, now);
     const bytes = audience.size * (payloadBytes + COPY_OVERHEAD_BYTES);
     const share = bytes / this.allowanceFor(audience);
@@ -48,12 +52,6 @@ export class CopyAllowance {
     this.share += share;
     if (this.share > 1) this.gossipUntil = now + GOSSIP_MS;
     return isWorthwhile && now >= this.gossipUntil;
-  }
-
-  /** Gossip crosses a link to distant listeners less often, and uploads less over one that has been congested. */
-  private admitsDense(audience: Audience, now: number): boolean {
-    const isBusy = audience.lane.frequency.count(this.isNearby(audience), now);
-    return isBusy && now - this.engine.pressure.congestedAt >= THIN_LINK_MS;
   }
 
   private beginSecond(audience: Audience, now: number): void {
@@ -84,7 +82,9 @@ export class CopyAllowance {
   /** The links are the sample, because only their heartbeats tell a distant member from a busy one. */
   private isNearby({ listeners }: Audience): boolean {
     const isListener = (id: string): boolean => listeners.some(({ member }) => member.id === id && !member.isVisitor);
-    return !this.engine.links.some(({ id, roundTrip }) => roundTrip.minimumMs > FAR_MS && isListener(id));
+    const isPoor = ({ roundTrip, flow }: Peer): boolean =>
+      roundTrip.minimumMs > FAR_MS || flow.path.lossRatio > MAX_LOSS;
+    return !this.engine.links.some(link => isPoor(link) && isListener(link.id));
   }
 
   /** A few congested paths are those listeners' own, and gossip would only add to them. */

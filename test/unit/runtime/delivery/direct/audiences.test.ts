@@ -86,17 +86,6 @@ describe('the path', () => {
       expect(paths.at(-1)).toBe(path);
     });
 
-    it.each([
-      [599_999, 'gossip'],
-      [600_000, 'direct'],
-    ])('for 17 replicas, %i ms after a path was congested, is %s', (ms, path) => {
-      times(17, () => lab.add());
-      times(10, () => [lab.emit(), lab.pass(500)]);
-      lab.gossiped.length = 0;
-      lab.pressure.congestedAt = lab.time - ms;
-      expect(pathOf()).toBe(path);
-    });
-
     it('stays direct for 64 listeners', () => {
       addListeners(64);
       expect(new Set(times(10, () => pathOf('a', 65_536 - 256)))).toEqual(new Set(['direct']));
