@@ -123,6 +123,16 @@ it.each([
   expect([calls.length, new Set(calls).size]).toEqual([runs, runs]);
 });
 
+it('the repeats of requests at a swamped member are paid from the retry budget', async () => {
+  const { cluster, client, calls, answers } = await startServers();
+  answers.isHeld = true;
+  for (let i = 0; i < 60; i++) client.request('echo', bytes(), { idempotent: true, timeoutMs: 20_000 }).catch(String);
+  await cluster.pass(3_000);
+  announceDelay(calls[0], 8);
+  await cluster.pass(3_000);
+  expect(calls).toHaveLength(60 + 10);
+});
+
 it('a key keeps its member while all announce a delay, the caller too', async () => {
   const { cluster, client, calls } = await startServers();
   client.serve('echo', ({ payload }) => {

@@ -56,14 +56,47 @@ describe('the retry budget', () => {
     },
   );
 
-  it('forgets a pause', async () => {
+  it('forgets repeated pauses', async () => {
     const { network, victim, pause, openRequests } = await startReplicas();
+    pause(victim, 500);
     pause(victim, 500);
     network.advance(25_000);
     const { repeats } = openRequests();
     victim.kill();
     network.advanceUntil(() => repeats() > 0, 2_000);
     expect(repeats()).toBe(OPEN);
+  });
+
+  it.each([
+    { pauses: [1_000], paused: 'victim', expected: OPEN },
+    { pauses: [1_000], paused: 'survivor', expected: OPEN },
+    { pauses: [1_000, 1_000], paused: 'survivor', expected: SAVED },
+    { pauses: [2_800], paused: 'survivor', expected: SAVED },
+  ])('holds nothing back a few seconds after one short pause: %j', async ({ pauses, paused, expected }) => {
+    const lab = await startReplicas();
+    for (const ms of pauses) lab.pause(lab[paused], ms);
+    lab.network.advance(3_500);
+    const { repeats } = lab.openRequests();
+    lab.victim.kill();
+    lab.network.advance(1_000);
+    expect(repeats()).toBe(expected);
+  });
+
+  it.each([
+    { patterns: 2, expected: 2 * SAVED },
+    { patterns: 60, expected: SAVED },
+  ])('is one for each route, but opens only a few at once: %j', async ({ patterns, expected }) => {
+    const { network, caller, servers, victim, pause, send } = await startReplicas();
+    const names = Array.from({ length: patterns }, (_, i) => `report.${i}`);
+    for (const { node } of servers) for (const name of names) node.serve(name, () => {});
+    network.advance(3_000);
+    pause(victim, 1_000);
+    for (let i = 0; i < 2 * OPEN; i++) send({ idempotent: true }, { name: names[Math.floor((i * patterns) / 60)] });
+    network.advance(20);
+    const before = caller.node.metrics().requestsRerouted;
+    victim.kill();
+    network.advance(2_000);
+    expect(caller.node.metrics().requestsRerouted - before).toBe(expected);
   });
 
   it('holds nothing back once the port is reported closed', async () => {
