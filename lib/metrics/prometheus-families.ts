@@ -115,18 +115,20 @@ const deliveryLabelsOf = ({ instance }: Reading, { pattern, queue, service }: De
   ...(service !== undefined && { to_service: service }),
 });
 
-/** Has a series for the events of one direction, even while their field is absent. */
-function perEvent(
-  direction: PatternStatistics['direction'],
+/** Has a series for each row that can have the field, even while it is absent. */
+function perOptional(
   field: 'stuck' | 'unhandled',
+  canHave: (row: PatternStatistics) => boolean,
   definition: Definition,
 ): Family {
   return family(definition, PATTERN_LABELS, reading =>
     reading.statistics.patterns
-      .filter(row => row.kind === 'event' && row.direction === direction)
+      .filter(canHave)
       .map(row => ({ value: row[field] ?? 0, labels: labelsOf(reading, row) })),
   );
 }
+
+const isEmitted = ({ kind, direction }: PatternStatistics): boolean => kind === 'event' && direction === 'sent';
 
 function perDelivery(definition: Definition, valueOf: (row: DeliveryStatistics) => number): Family {
   return family(definition, DELIVERY_LABELS, reading =>
@@ -184,8 +186,11 @@ export const FAMILIES: readonly Family[] = [
   perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
   perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
   perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler or a member, or for a retry.'),
-  perEvent('handled', 'stuck', ['gwyh_pattern_stuck', 'Event handlers that run far longer than usual.']),
-  perEvent('sent', 'unhandled', ['gwyh_pattern_unhandled_total', 'Emitted events that no member handles.']),
+  perOptional('stuck', row => row.direction === 'handled', [
+    'gwyh_pattern_stuck',
+    'Handlers that run far longer than usual.',
+  ]),
+  perOptional('unhandled', isEmitted, ['gwyh_pattern_unhandled_total', 'Emitted events that no member handles.']),
   perDelivery(['gwyh_delivery_waiting', 'Events that wait for a queue group or service.'], row => row.waiting),
   perDelivery(
     ['gwyh_delivery_waiting_for_key', 'Events that wait for an earlier one of their key.'],

@@ -35,9 +35,9 @@ export function findEventProblems(name: string, rates: ServiceRates, deliveries:
 function findHandlerProblems(pattern: string, rows: readonly Rates[]): Problem[] {
   const problems: Problem[] = [];
   const { perSecond, backlog, errorRatio } = figuresOf(rows);
-  if (rows.some(row => row.stuck)) problems.push({ level: 'fail', text: `stuck handler for ${pattern}` });
   // No emitter follows the events of handlers outside groups, so their wait is estimated.
-  else if (perSecond > 0 && (1_000 * backlog) / perSecond >= AGEING_MS) problems.push(tooFewWorkers(pattern));
+  const waitsLong = perSecond > 0 && (1_000 * backlog) / perSecond >= AGEING_MS;
+  if (waitsLong && !rows.some(row => row.stuck)) problems.push(tooFewWorkers(pattern));
   if (sum(rows, row => row.errors) >= MIN_EVIDENCE && errorRatio > FAILING)
     problems.push({ level: 'fail', text: `failing handler for ${pattern}` });
   return problems;

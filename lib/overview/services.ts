@@ -41,6 +41,7 @@ export function summarize(members: readonly Observation[], hidden: ReadonlySet<s
     const views = describeReplicas(replicas, names, findReplicaProblems(groups.get(name)!, avoided));
     const rates = replicas.some(each => each.rates) ? replicas.flatMap(each => each.rates ?? []) : undefined;
     const ofTraffic = [
+      ...findStuckHandlers(ratesByService.get(name) ?? []),
       ...findEventProblems(name, ratesByService, deliveries),
       ...trafficProblems(rates ?? [], incoming.get(name) ?? []),
     ];
@@ -86,6 +87,10 @@ function describeReplicas(
 function totalsOf(rates: readonly Rates[] | undefined): { handled?: Figures; sent?: Figures } {
   const of = (direction: string) => rates && figuresOf(rates.filter(row => row.direction === direction));
   return { handled: of('handled'), sent: of('sent') };
+}
+
+function findStuckHandlers(rates: readonly Rates[]): Problem[] {
+  return rates.filter(row => row.stuck).map(({ pattern }) => ({ level: 'fail', text: `stuck handler for ${pattern}` }));
 }
 
 /** @param incoming the requests to the service as their callers count them, which includes timeouts. */

@@ -10,9 +10,12 @@ export const REQUEST_WARNINGS: Entries<'REQUEST'> = {
   },
   GWYH_REQUEST_OVERLOADED: {
     cause:
-      'Requests arrive faster than their handler answers them, and callers time out or cancel before the handler ' +
-      'starts. The instance sheds those requests, and answers the newest ones first.',
-    remedy: 'Add replicas, or make the handler faster. If it has a `concurrency` and waits for I/O, raise that.',
+      'Requests arrive faster than their handler answers them. Either their queue has kept growing for several ' +
+      'seconds, or callers give up before the handler starts. Large requests queue up at the caller, which then logs ' +
+      'this, also if its connection is saturated.',
+    remedy:
+      "Pass a `timeoutMs` that is as short as your users' patience, or return the Observable from the route. Give batch " +
+      'work a pattern of its own. Add replicas, or raise the `concurrency` of a handler that waits for I/O.',
     see: '../guides/requests.md#overload-and-load-shedding',
   },
   GWYH_REQUEST_PATTERN_SHARED: {

@@ -15,6 +15,7 @@ export interface Finding {
     | 'zones'
     | 'caches'
     | 'setup'
+    | 'handlers'
     | 'versions'
     | 'local';
   readonly level: 'ok' | 'warn' | 'fail';

@@ -26,6 +26,7 @@ export function checkStatuses(reports: readonly MemberReport[]): Finding[] {
     checkZones,
     checkCaches,
     checkSetup,
+    checkHandlers,
   ];
   const findings = answered.length > 0 ? checks.flatMap(check => check(answered)) : [];
   if (older.length > 0) {
@@ -106,6 +107,16 @@ function checkSockets(reports: readonly Answered[]): Finding {
   const membersOf = (kind: string): string =>
     kinds.length === 1 ? 'all members' : addresses(reports.filter(report => kindOf(report) === kind));
   return { check: 'sockets', level: 'ok', message: kinds.map(kind => `${kind} on ${membersOf(kind)}.`).join(' ') };
+}
+
+function checkHandlers(reports: readonly Answered[]): Finding[] {
+  const stuck = reports.flatMap(report =>
+    (report.status.statistics?.patterns ?? [])
+      .filter(row => row.stuck)
+      .map(({ pattern }) => `${JSON.stringify(pattern)} on ${labelOf(report)}`),
+  );
+  const fix = ['Add a timeout to the calls that these handlers await.'];
+  return stuck.length > 0 ? [warn('handlers', `Stuck handlers: ${list(stuck)}.`, fix)] : [];
 }
 
 function addresses(reports: readonly MemberReport[]): string {

@@ -1,9 +1,11 @@
-import { put } from '../../engine/index.js';
+import { put, Timer } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
+import { LogThrottle } from '../base/log-throttle.js';
 import type { ReadyQueue } from '../handlers/scheduling/handler-scheduler.js';
 import type { HandlerName } from '../messaging/messages.js';
 import type { Registration } from '../routing/directory/own-handlers.js';
 import type { RequestParts } from './call.js';
+import { warnOfOverload } from './queue-growth.js';
 import { RequestQueue, type WaitingRequest } from './request-queue.js';
 import { WindowReports } from './request-window.js';
 import type { ServedRequest } from './served-request.js';
@@ -11,8 +13,9 @@ import type { ServedRequest } from './served-request.js';
 /** Once a request has waited this long, ms, the handlers get equal shares of the time, whichever request is oldest. */
 const FAIR_AFTER_MS = 500;
 
-/** So many requests that are given up in one overload draw a warning. */
-const WARN_AFTER_SHED = 10;
+/** Intervals at which a queue that waits for a slot is checked for stuck handlers, and at which those are reported, ms. */
+const STUCK_CHECK_MS = 1_000;
+const STUCK_WARNING_MS = 60_000;
 
 type WaitingParts = Pick<RequestParts, 'diagnostics' | 'handlerScheduler' | 'messenger' | 'scheduler' | 'settings'>;
 
@@ -29,7 +32,10 @@ export class WaitingRequests {
   private readonly active = new Set<RequestQueue>();
   /** Each queue as the scheduler sees it. */
   private readonly turns = new WeakMap<RequestQueue, ReadyQueue>();
-  private readonly warned = new WeakSet<RequestQueue>();
+  private readonly stuckWarnings: LogThrottle;
+  private readonly stuckTimer = new Timer(now => {
+    for (const queue of this.active) this.checkSlots(queue, now);
+  });
   private readonly windows: WindowReports;
   private lastNumber = 0;
   /** The queue whose request is being started. */
@@ -39,6 +45,7 @@ export class WaitingRequests {
     private readonly parts: WaitingParts,
     private readonly start: (request: ServedRequest) => void,
   ) {
+    this.stuckWarnings = new LogThrottle(parts.scheduler, STUCK_WARNING_MS);
     this.windows = new WindowReports(parts.messenger);
   }
 
@@ -51,6 +58,7 @@ export class WaitingRequests {
     if (known !== undefined) return known;
     const queue = new RequestQueue(registration.concurrency);
     this.queues.set(registration, queue);
+    if (registration.meter !== undefined && registration.concurrency < Infinity) registration.meter.slots = queue;
     this.turns.set(queue, {
       debtMs: 0,
       get waitingSince() {
@@ -85,14 +93,8 @@ export class WaitingRequests {
     const waitedMs = now - waiting.since;
     this.parts.diagnostics.publish({ subject: 'shed', member: request.from.id, pattern: request.name, waitedMs });
     queue.recordGivenUp(waitedMs, now);
-    if (queue.shed < WARN_AFTER_SHED || this.warned.has(queue)) return;
-    this.warned.add(queue);
-    this.parts.settings.logger.warn(
-      'GWYH_REQUEST_OVERLOADED',
-      `The handler of ${describeValue(request.name)} is overloaded: callers give up before their requests start. ` +
-        'This instance sheds those requests, and answers the newest first. Add replicas, make the handler faster, or ' +
-        'raise its "concurrency" if it has one. Logged once per handler.',
-    );
+    if (queue.isLasting && !queue.mayBeStuck)
+      warnOfOverload(this.parts.settings.logger, patternOf(request), 'shedding');
   }
 
   /** Call when a request is over. */
@@ -108,7 +110,7 @@ export class WaitingRequests {
     if (!request.holdsSlot) return;
     request.holdsSlot = false;
     const queue = this.queueOf(request.registration);
-    queue.running--;
+    queue.releaseSlot(request, this.parts.scheduler.now());
     if (queue.canStart) this.startAll(queue);
   }
 
@@ -123,7 +125,23 @@ export class WaitingRequests {
   private enqueue(queue: RequestQueue, waiting: WaitingRequest): void {
     queue.push(waiting);
     this.active.add(queue);
+    // The request may be given up before the next check.
+    if (queue.length === 1) this.checkSlots(queue, this.parts.scheduler.now());
     this.startAll(queue);
+  }
+
+  /** Requires that a request waits. */
+  private checkSlots(queue: RequestQueue, now: number): void {
+    if (queue.concurrency === Infinity) return;
+    this.parts.scheduler.after(this.stuckTimer, STUCK_CHECK_MS);
+    const stuck = queue.countStuck(now);
+    const pattern = patternOf(queue.oldest!.request!);
+    if (stuck === 0 || !this.stuckWarnings.admit(pattern)) return;
+    this.parts.settings.logger.warn(
+      'GWYH_HANDLER_STUCK',
+      `Handlers of ${describeValue(pattern)} are stuck: all ${stuck} have run far longer than usual, and ` +
+        `${queue.length} requests wait for a free "concurrency" slot. Add a timeout to the calls that the handlers await.`,
+    );
   }
 
   private startAll(queue: RequestQueue): void {
@@ -142,6 +160,9 @@ export class WaitingRequests {
     const queue = now - first.oldest!.since < FAIR_AFTER_MS ? first : turn;
     const waiting = queue.next(now);
     const request = waiting.request!;
+    if (queue.growth.sample(queue.length, now - queue.oldest!.since, now)) {
+      warnOfOverload(this.parts.settings.logger, patternOf(request), 'growing');
+    }
     this.stopWaiting(request, waiting);
     const outer = this.starting;
     this.starting = queue;
@@ -176,8 +197,13 @@ export class WaitingRequests {
   }
 
   private takeSlot(queue: RequestQueue, request: ServedRequest): void {
-    queue.running++;
+    queue.takeSlot(request);
     request.holdsSlot = true;
     this.start(request);
   }
+}
+
+/** The handler's pattern, which may have wildcards. */
+function patternOf({ registration, name }: ServedRequest): string {
+  return registration.meter?.labels.pattern ?? name;
 }

@@ -11,7 +11,7 @@ const MAX_STRIDE = 127;
 /** Limits the events that go untimed after a short burst. */
 const STRIDE_GROWTH = 12;
 
-/** An event handler is stuck once it has run for this many ms, and for so many times the mean of its pattern. */
+/** A handler is stuck once it has run for this many ms, and for so many times the mean of its pattern. */
 const HANDLER_STUCK_MS = 10_000;
 const STUCK_RATIO = 10;
 
@@ -35,6 +35,8 @@ export class Meter {
   backlog = 0;
   broadcasts = 0;
   unhandled = 0;
+  /** Set for a request handler with a `concurrency`. */
+  slots: { countStuck(now: number): number } | undefined;
   /** The timed handlers that still run, oldest first. */
   private runs: Set<{ readonly startedAt: number }> | undefined;
   private buckets: number[] | undefined;
@@ -93,7 +95,7 @@ export class Meter {
     // The end of a burst must not leave a slow trickle untimed.
     this.stride = 1;
     const { labels, count, errors, open, backlog, buckets, sumMs, broadcasts, unhandled } = this;
-    const stuck = this.countRunningFor(this.stuckAfterMs);
+    const stuck = this.slots?.countStuck(this.clock.now()) ?? this.countRunningFor(this.stuckAfterMs);
     return {
       ...labels,
       count,
@@ -110,7 +112,7 @@ export class Meter {
   /** How long an event handler may run until it counts as stuck, ms. */
   get stuckAfterMs(): number {
     const timed = this.buckets?.reduce((total, count) => total + count) ?? 1;
-    return Math.max(HANDLER_STUCK_MS, (STUCK_RATIO * this.sumMs) / timed);
+    return stuckAfter(this.sumMs / timed);
   }
 
   /** The timed handlers that have run for this long or longer. */
@@ -150,6 +152,11 @@ export class Meter {
     this.buckets[index]! += weight;
     this.sumMs += weight * ms;
   }
+}
+
+/** How long a handler with this mean duration may run until it counts as stuck, ms. */
+export function stuckAfter(meanMs: number): number {
+  return Math.max(HANDLER_STUCK_MS, STUCK_RATIO * meanMs);
 }
 
 /** A program may have set an error's name or message to anything. */

@@ -48,7 +48,10 @@ export interface PatternStatistics extends PatternInfo {
   readonly backlog: number;
   /** Time until a request's first reply, or the end of an event handler. Absent until one has been measured. */
   readonly latency?: { readonly buckets: readonly number[]; readonly sumMs: number };
-  /** Event handlers that have run for 10 s, and for ten times their mean. Absent if there are none. */
+  /**
+   * Handlers that have run for 10 s, and for ten times their mean. Request handlers count once they hold all of their
+   * `concurrency` without a reply. Absent if there are none.
+   */
   readonly stuck?: number;
   /** The sent events that were for every service with a handler, and not for one. Absent before release 0.6.0. */
   readonly broadcasts?: number;
