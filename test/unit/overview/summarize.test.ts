@@ -92,3 +92,8 @@ it('the problem of a hidden pattern is still shown', () => {
   const [{ patterns, problems }] = summarize(members, findHideable(members)).services;
   expect([patterns, problems]).toEqual([[], [{ level: 'fail', text: 'stuck handler for gwyh:a' }]]);
 });
+
+it('a stuck request handler is a problem of its service', () => {
+  const [{ problems }] = summarize([replica('a', [{ kind: 'request', stuck: 2 }])]).services;
+  expect(problems).toEqual([{ level: 'fail', text: 'stuck handler for pay' }]);
+});
