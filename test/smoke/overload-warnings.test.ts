@@ -50,7 +50,7 @@ describe('a queue from which nobody has given up', () => {
     const { cluster, offer, warnings } = await startService(waitFor(50));
     await offer(intervalMs, seconds);
     await cluster.pass(10_000, 50);
-    expect(warnings()).toEqual(isReported ? [expect.stringMatching(GROWING)] : []);
+    expect(warnings().map(line => GROWING.test(line))).toEqual(isReported ? [true] : []);
   });
 
   it('is reported if it grows slowly, behind a slow handler', async () => {
@@ -107,20 +107,21 @@ describe('a handler that takes 3 s', () => {
   });
 });
 
-describe('a request handler with two slots', () => {
-  /** The data says how long a run takes, or that it hangs or streams. */
-  async function startLimited() {
-    const service = await startService(({ server }, sleep) => {
-      const run = async how => (how === 'stream' ? concat(of(1), NEVER) : sleep(how === 'hang' ? 1e9 : how));
-      server.addHandler('render', run, false, { concurrency: 2 });
-    });
-    const { cluster, api, server } = service;
-    async function hold(...runs) {
-      for (const how of runs) void api.send('render', how, { timeoutMs: 600_000 });
-      await cluster.pass(100);
-    }
-    return { ...service, hold, countStuck: () => server.node.statistics().patterns[0].stuck };
+/** The data says how long a run takes, or that it hangs or streams. */
+async function startLimited() {
+  const service = await startService(({ server }, sleep) => {
+    const run = async how => (how === 'stream' ? concat(of(1), NEVER) : sleep(how === 'hang' ? 1e9 : how));
+    server.addHandler('render', run, false, { concurrency: 2 });
+  });
+  const { cluster, api, server } = service;
+  async function hold(...runs) {
+    for (const how of runs) void api.send('render', how, { timeoutMs: 600_000 });
+    await cluster.pass(100);
   }
+  return { ...service, hold, countStuck: () => server.node.statistics().patterns[0].stuck };
+}
+
+describe('a request handler with two slots', () => {
   const STUCK = /"render" are stuck: all 2 .*GWYH_HANDLER_STUCK/;
 
   it('is reported once a minute, in the statistics and by doctor when both hang', async () => {
