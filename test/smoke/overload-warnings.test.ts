@@ -60,14 +60,14 @@ describe('a queue from which nobody has given up', () => {
   });
 
   it.each([
-    { place: 'in the connection', bytes: 20_000 },
-    { place: "for the replica's window", bytes: 5_000 },
-  ])('is reported if large requests wait $place', async ({ bytes }) => {
-    const { api, offer } = await startService(({ server, loop }) =>
+    { place: 'api', bytes: 20_000 },
+    { place: 'server', bytes: 5_000 },
+  ])('is reported where large requests wait: %j', async ({ place, bytes }) => {
+    const service = await startService(({ server, loop }) =>
       server.addHandler('render', () => (loop.compute(50), 'done'), false),
     );
-    await offer(25, 10, {}, 'x'.repeat(bytes));
-    expect(api.warnings).toEqual([expect.stringMatching(GROWING)]);
+    await service.offer(25, 10, {}, 'x'.repeat(bytes));
+    expect(service[place].warnings).toEqual([expect.stringMatching(GROWING)]);
   });
 
   it.each([
