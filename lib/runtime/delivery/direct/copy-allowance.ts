@@ -82,8 +82,6 @@ export class CopyAllowance {
   /** The links are the sample, because only their heartbeats tell a distant member from a busy one. */
   private isNearby({ listeners }: Audience): boolean {
     const isListener = (id: string): boolean => listeners.some(({ member }) => member.id === id && !member.isVisitor);
-    const isPoor = ({ roundTrip, flow }: Peer): boolean =>
-      roundTrip.minimumMs > FAR_MS || flow.path.lossRatio > MAX_LOSS;
     return !this.engine.links.some(link => isPoor(link) && isListener(link.id));
   }
 
@@ -92,4 +90,8 @@ export class CopyAllowance {
     const congested = listeners.filter(({ member }) => this.engine.unicast.isCongested(member.id, now));
     return congested.length > size / 4;
   }
+}
+
+function isPoor({ roundTrip, flow }: Peer): boolean {
+  return roundTrip.minimumMs > FAR_MS || flow.path.lossRatio > MAX_LOSS;
 }
