@@ -175,10 +175,12 @@ export class Emitter {
     if (!engine.hasLink) {
       const isOnlyInstance = joinState.isOnlyInstance(engine);
       undelivered.haveOthersLeft = isOnlyInstance && joinState.hasJoined;
-      // What this node listens to was meant for its replicas, and none of them runs.
-      const isForReplicas = undelivered.haveOthersLeft && interest.of(lane)?.matches(routedAs) === true;
-      const isNoLoss = isForReplicas || (isOnlyInstance && this.hasOwnListener(routedAs, zones));
-      undelivered.hasSkippedOwnHandler ||= !isNoLoss && this.skipsOwnHandler(routedAs, zones);
+      const skipsOwnHandler = this.skipsOwnHandler(routedAs, zones);
+      // What this node listens to was meant for its replicas. If it has never had one, it may lack `deliverToSelf`.
+      const isForReplicas = interest.of(lane)?.matches(routedAs) && (undelivered.hasHadReplica || !skipsOwnHandler);
+      const isNoLoss =
+        (isForReplicas && undelivered.haveOthersLeft) || (isOnlyInstance && this.hasOwnListener(routedAs, zones));
+      undelivered.hasSkippedOwnHandler ||= !isNoLoss && skipsOwnHandler;
       if (isNoLoss) engine.counters.countUndelivered(1);
       else this.direct.countUndelivered(1);
     } else if (pattern !== undefined && this.skipsOwnHandler(routedAs, zones)) {

@@ -9,6 +9,8 @@ export class UndeliveredWarnings {
   hasSkippedOwnHandler = false;
   /** Whether the latest event was sent after all other instances had shut down. */
   haveOthersLeft = false;
+  /** Whether another instance of this node's service has ever run beside it. */
+  hasHadReplica = false;
   private isQuiet = false;
   private count = 0;
 
