@@ -1,8 +1,11 @@
-import { FAR_MS, type GwyhEngine, type Peer } from '../../../engine/index.js';
-import { type Audience, MANY_LISTENERS } from './audiences.js';
+import type { GwyhEngine } from '../../../engine/index.js';
+import type { Audience } from './audiences.js';
+
+/** Up to this many listeners, an emitter sends the copies at any rate. */
+const MANY_LISTENERS = 64;
 
 /**
- * What an emitter uploads in one second to a dense audience, or to a larger one that is half of the cluster. This fits 10 Mbit/s. It grows
+ * What an emitter uploads in one second to a larger audience that is half of the cluster. This fits 10 Mbit/s. It grows
  * with the bystanders that each copy spares, up to about a quarter of a gigabit link.
  */
 const ALLOWANCE_BYTES = 1_048_576;
@@ -12,9 +15,6 @@ const SECOND_MS = 1_000;
 /** The allowance on a link that copies have filled. It holds for periods of this many ms. */
 const THIN_LINK_BYTES = 131_072;
 const THIN_LINK_MS = 600_000;
-
-/** A link that loses more may be full, so the listeners behind it do not count as nearby. */
-const MAX_LOSS = 0.01;
 
 /** Stands for a copy's headers, its ack, and the CPU time of a datagram. */
 const COPY_OVERHEAD_BYTES = 256;
@@ -36,13 +36,11 @@ export class CopyAllowance {
   /** Set while the link counts as thin: when this period began, and what copies would have cost since. */
   private thin: { readonly since: number; bytes: number } | undefined;
 
-  constructor(private readonly engine: Pick<GwyhEngine, 'links' | 'unicast'>) {}
+  constructor(private readonly engine: Pick<GwyhEngine, 'unicast'>) {}
 
   /** Counts an event, and returns whether the emitter should send each listener a copy. */
   admits(audience: Audience, payloadBytes: number, now: number): boolean {
-    if (audience.size <= MANY_LISTENERS && !audience.isDense) return true;
-    // Distant listeners may share a link, which gossip crosses less often.
-    const isWorthwhile = !audience.isDense || audience.lane.frequency.count(this.isNearby(audience), now);
+    if (audience.size <= MANY_LISTENERS) return true;
     if (now - this.secondAt >= SECOND_MS) this.beginSecond(audience, now);
     const bytes = audience.size * (payloadBytes + COPY_OVERHEAD_BYTES);
     const share = bytes / this.allowanceFor(audience);
@@ -51,7 +49,7 @@ export class CopyAllowance {
     if (share > 1) return false;
     this.share += share;
     if (this.share > 1) this.gossipUntil = now + GOSSIP_MS;
-    return isWorthwhile && now >= this.gossipUntil;
+    return now >= this.gossipUntil;
   }
 
   private beginSecond(audience: Audience, now: number): void {
@@ -76,13 +74,7 @@ export class CopyAllowance {
 
   private allowanceFor({ size, spared }: Audience): number {
     if (this.thin !== undefined) return THIN_LINK_BYTES;
-    return Math.min(MAX_ALLOWANCE_BYTES, ALLOWANCE_BYTES * Math.max(1, spared / size));
-  }
-
-  /** The links are the sample, because only their heartbeats tell a distant member from a busy one. */
-  private isNearby({ listeners }: Audience): boolean {
-    const isListener = (id: string): boolean => listeners.some(({ member }) => member.id === id && !member.isVisitor);
-    return !this.engine.links.some(link => isPoor(link) && isListener(link.id));
+    return Math.min(MAX_ALLOWANCE_BYTES, (ALLOWANCE_BYTES * spared) / size);
   }
 
   /** A few congested paths are those listeners' own, and gossip would only add to them. */
@@ -90,8 +82,4 @@ export class CopyAllowance {
     const congested = listeners.filter(({ member }) => this.engine.unicast.isCongested(member.id, now));
     return congested.length > size / 4;
   }
-}
-
-function isPoor({ roundTrip, flow }: Peer): boolean {
-  return roundTrip.minimumMs > FAR_MS || flow.path.lossRatio > MAX_LOSS;
 }

@@ -1,5 +1,4 @@
 import type { LaneInterest } from '../../routing/directory/interest.js';
-import { Frequency } from './frequency.js';
 import { GossipOrder, type GossipRun } from './gossip-order.js';
 import { Positions, Topic } from './topic.js';
 
@@ -18,8 +17,6 @@ export class Lane {
   lastExpired = 0;
   gossiped = new GossipOrder();
   gossipedAt = -Infinity;
-  /** Counts the events for dense audiences. */
-  readonly frequency = new Frequency();
   /** The values of `last` and `offset` that were announced in the broadcast stream. */
   fence = { last: 0, offset: 0 };
   readonly positions = new Positions(GROWTH);

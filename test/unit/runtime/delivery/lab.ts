@@ -75,8 +75,6 @@ class Member {
   path = 'responsive';
   service = 'shop';
   tags = {};
-  roundTrip = { minimumMs: 1 };
-  flow = { path: { lossRatio: 0 } };
   isAcknowledged = false;
   /** Whether group events stay in the queue of its stream. */
   isCongested = false;

@@ -291,8 +291,6 @@ it('a fence names the direct events since the last one, and is repeated for a ne
 });
 
 it('an emit at the lead waits for over a second, however small its event is', async () => {
-  // A steady stream reaches up to 64 listeners directly.
-  times(47, () => lab.add());
   times(10, () => [burst(10, 1), lab.pass(200)]);
   const wait = burst(1, 1);
   times(6, () => [listener.reportGossip(1), lab.pass(200)]);
