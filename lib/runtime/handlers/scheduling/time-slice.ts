@@ -35,6 +35,8 @@ const processTotals = new WeakMap<object, { ms: number }>();
 /** How long the calls of one handler block the event loop. */
 export class HandlerCost {
   ms = ASSUMED_COST_MS;
+  /** The value of `ms` during the present batch. */
+  expectedMs = ASSUMED_COST_MS;
   /** Until then, a call ends its batch. */
   isMeasured = false;
 
@@ -68,8 +70,7 @@ export class TimeSlice {
   expectedMs = 0;
   slowMs = 0;
   private readonly batch: HandlerCost[] = [];
-  /** What each handler of the batch was expected to take, ms. */
-  private readonly expectations: number[] = [];
+  private batchExpectedMs = 0;
   private batchStartedAt = 0;
   private activeAt = -Infinity;
   /** The batch is full when `expectedMs` reaches this value. */
@@ -102,7 +103,8 @@ export class TimeSlice {
     }
     if (!cost.isMeasured) this.batchLimitMs = 0;
     this.batch.push(cost);
-    this.expectations.push(cost.ms);
+    cost.expectedMs = cost.ms;
+    this.batchExpectedMs += cost.ms;
     this.expectedMs += cost.ms;
   }
 
@@ -140,12 +142,13 @@ export class TimeSlice {
 
   /** Splits the batch's time in proportion to what each handler was expected to take. */
   private endBatch(ms: number): void {
-    const { batch, expectations } = this;
+    const { batch } = this;
     const meanMs = ms / batch.length;
-    const ratio = ms / expectations.reduce((sum, each) => sum + each);
+    const ratio = ms / this.batchExpectedMs;
+    this.batchExpectedMs = 0;
     while (batch.length > 0) {
       const cost = batch.pop()!;
-      cost.ms = Math.max(ratio * expectations.pop()!, DECAY * cost.ms, MIN_COST_MS);
+      cost.ms = Math.max(ratio * cost.expectedMs, DECAY * cost.ms, MIN_COST_MS);
       cost.isMeasured = true;
     }
     this.usedMs += ms;
