@@ -5,7 +5,11 @@ import { pathToFileURL } from 'node:url';
 import { appDirectory, CURRENT, packageDirectory, run } from '../installations.mjs';
 
 /** Invalid for every variable except a zone or cluster name, so the outcome shows whether the variable is read. */
-const malformedFor = name => '[?'.repeat(['GWYH_SERVICE', 'GWYH_QUEUE'].includes(name) ? 200 : 1);
+function malformedFor(name) {
+  // Any text passes for a list of unknown codes.
+  if (name === 'GWYH_MUTED_WARNINGS') return '[1]';
+  return '[?'.repeat(['GWYH_SERVICE', 'GWYH_QUEUE'].includes(name) ? 200 : 1);
+}
 
 /** Values for the settings whose default is missing or not a scalar. */
 const EXAMPLES = {
