@@ -72,6 +72,7 @@ export class GwyhKeyvStore extends EventEmitter {
     const hiddenFields = new HiddenFields(entrySettings.logger);
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });
     useQuickDeserializer(this.keyv);
+    prefixEveryKey(this.keyv, () => this.entries.wasUnnamed);
     hiddenFields.watch(this.keyv);
     this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));
     this.hooks = this.keyv.hooks;
@@ -236,6 +237,12 @@ export class GwyhKeyvStore extends EventEmitter {
   private get target(): Pick<KeyvEntries, 'has' | 'set' | 'delete' | 'clear'> {
     return this.isInCacheModule ? this.keyv : this.entries;
   }
+}
+
+/** Keyv adds no namespace to a key that begins with it. Without a namespace, `7` and `users:7` have been two keys. */
+function prefixEveryKey(keyv: Keyv, applies: () => boolean): void {
+  const prefix = (Reflect.get(keyv, '_getKeyPrefix') as (key: string) => string).bind(keyv);
+  Reflect.set(keyv, '_getKeyPrefix', (key: string) => (applies() ? `${keyv.namespace}:${key}` : prefix(key)));
 }
 
 /** CacheModule may give these only to a Keyv that it creates, so this looks for the options that list the store. */

@@ -34,6 +34,7 @@ it('the store has the URL that Keyv 4 searches, and does not report the prefix t
 
 describe.each([
   ['a key', 'list'],
+  ['a key that begins with the namespace', 'users:1'],
   ['a key that is hashed', 'x'.repeat(300)],
   ['a key that is hashed only with the namespace', 'x'.repeat(250)],
 ])('where CacheModule sets no namespace, %s', (_kind, key) => {
