@@ -72,22 +72,22 @@ it("the only worker's jobs go back to their sender at the deadline, and run on i
 const render = ({ onRequest }) => onRequest('render', 20);
 
 describe('the waiting requests of a replica that stops', () => {
-  it('go to another one within a second', async () => {
+  it('go to another one after 2 s', async () => {
     const { cluster, api, stop } = await startService(render, { replicas: 2 });
     const replies = Promise.all(upTo(600).map(id => api.send('render', id)));
     await cluster.pass(200);
-    expect(await stop()).toBeLessThan(1_000);
+    expect(await stop()).toSatisfy(ms => ms > 2_000 && ms < 3_000);
     expect(await cluster.outcome(replies)).toEqual(upTo(600));
   });
 
   it('stay if the other one stops too', async () => {
     const { cluster, workers, api } = await startService(render, { replicas: 2 });
-    const replies = Promise.all(upTo(200).map(id => api.send('render', id)));
+    const replies = Promise.all(upTo(450).map(id => api.send('render', id)));
     for (const { server } of workers) {
-      await cluster.pass(100);
+      await cluster.pass(700);
       void server.close();
     }
-    expect(await cluster.outcome(replies)).toEqual(upTo(200));
+    expect(await cluster.outcome(replies)).toEqual(upTo(450));
   });
 
   it.each([1, 2])('are answered until the deadline if they cannot move, among %i replicas', async replicas => {
