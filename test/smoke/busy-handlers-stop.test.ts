@@ -108,11 +108,13 @@ const documentOf = id => ({ id, text: 'x'.repeat(20_000) });
 describe('large requests that a replica cannot start soon', () => {
   it('stay with their caller, and survive a crash', async () => {
     const { cluster, worker, api } = await startService(convert, { replicas: 2 });
-    const replies = Promise.all(upTo(600).map(id => api.send('convert', documentOf(id))));
-    await cluster.pass(3_000, 50);
+    // The simulated link alone would hold larger ones back.
+    const replies = Promise.all(upTo(1_000).map(id => api.send('convert', { id, text: 'x'.repeat(4_000) })));
+    await cluster.pass(5_000, 50);
     worker.crash();
     const failed = (await cluster.outcome(replies)).filter(reply => typeof reply !== 'number');
-    expect(failed.length).toBeLessThan(40);
+    // A window holds 65 of them.
+    expect(failed.length).toBeLessThan(90);
   });
 
   it('go to a sole replica, which answers them when it stops', async () => {
