@@ -123,14 +123,14 @@ it.each([
   expect([calls.length, new Set(calls).size]).toEqual([runs, runs]);
 });
 
-it('the repeats of requests at a swamped member are paid from the retry budget', async () => {
+it('all idempotent requests at a member that is swamped for the first time are repeated', async () => {
   const { cluster, client, calls, answers } = await startServers();
   answers.isHeld = true;
   for (let i = 0; i < 60; i++) client.request('echo', bytes(), { idempotent: true, timeoutMs: 20_000 }).catch(String);
   await cluster.pass(3_000);
   announceDelay(calls[0], 8);
   await cluster.pass(3_000);
-  expect(calls).toHaveLength(60 + 10);
+  expect(calls).toHaveLength(60 + 30);
 });
 
 it('a key keeps its member while all announce a delay, the caller too', async () => {

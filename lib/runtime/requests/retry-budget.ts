@@ -59,9 +59,8 @@ export class RetryBudget {
 
   /** Whether a request that waits for `from` may be repeated at `to`. Takes a token if the repeat needs one. */
   admit(routeId: string, from: NodeId, to: NodeId, now: number): boolean {
-    // A member that still answers is swamped, and has not crashed.
-    const since = this.silences.get(from)?.since ?? Infinity;
-    if (now - since >= Math.max(this.patienceMs(from, now), this.patienceMs(to, now))) return true;
+    const silentMs = now - (this.silences.get(from)?.since ?? now);
+    if (silentMs >= Math.max(this.patienceMs(from, now), this.patienceMs(to, now))) return true;
     const tokens = this.tokens.get(routeId);
     if ((tokens ?? this.sharedTokens) < 1) return false;
     if (tokens === undefined) this.sharedTokens--;
