@@ -78,7 +78,7 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   GWYH_HANDLER_STUCK: {
     cause:
       'Handlers of a queue group or of a request have run much longer than usual, and other messages are waiting for ' +
-      'their `concurrency` slots.',
+      'their `concurrency` slots. A request counts only once its caller has given up.',
     remedy: 'Add a timeout, such as `AbortSignal.timeout()`, to the calls that the handlers await.',
   },
   GWYH_HANDLER_BACKLOG_OVERDUE: {

@@ -115,7 +115,7 @@ async function startLimited() {
   });
   const { cluster, api, server } = service;
   async function hold(...runs) {
-    for (const how of runs) void api.send('render', how, { timeoutMs: 600_000 });
+    for (const how of runs) void api.send('render', how, { timeoutMs: how === 'hang' ? 5_000 : 600_000 });
     await cluster.pass(100);
   }
   return { ...service, hold, countStuck: () => server.node.statistics().patterns[0].stuck };
@@ -147,7 +147,8 @@ describe('a request handler with two slots', () => {
   it.each([
     { case: 'one slot still works', before: 20, runs: ['hang', 20] },
     { case: 'streams hold the slots', before: 20, runs: ['stream', 'stream', 20] },
-    { case: 'its runs always take long', before: 8_000, runs: [40_000, 40_000, 20] },
+    { case: 'its runs always take long', before: 8_000, runs: ['hang', 'hang', 20] },
+    { case: 'long runs follow a short one, and are awaited', before: 20, runs: [40_000, 40_000, 20] },
     { case: 'its first runs are long, and awaited', before: undefined, runs: [40_000, 40_000, 20] },
   ])('is not stuck if $case', async ({ before, runs }) => {
     const { cluster, hold, countStuck, warnings } = await startLimited();

@@ -91,9 +91,8 @@ export class RequestQueue {
   /** The number of slots if all are stuck, or else 0. */
   countStuck(now: number): number {
     if (!this.areAllSilentSince(now - stuckAfter(this.durationMs ?? 0))) return 0;
-    // The first runs may be as long as any other, unless their callers have given up.
-    const isUnusual = this.durationMs !== undefined || [...this.holders].every(request => request.isCancelled);
-    return isUnusual ? this.running : 0;
+    // While a caller still waits, its request may just be a large one.
+    return [...this.holders].every(request => request.isCancelled) ? this.running : 0;
   }
 
   takeSlot(request: ServedRequest): void {

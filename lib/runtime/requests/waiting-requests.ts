@@ -139,7 +139,7 @@ export class WaitingRequests {
     if (stuck === 0 || !this.stuckWarnings.admit(pattern)) return;
     this.parts.settings.logger.warn(
       'GWYH_HANDLER_STUCK',
-      `Handlers of ${describeValue(pattern)} are stuck: all ${stuck} have run far longer than usual, and ` +
+      `Handlers of ${describeValue(pattern)} are stuck: all ${stuck} still run although their callers have given up, and ` +
         `${queue.length} requests wait for a free "concurrency" slot. Add a timeout to the calls that the handlers await.`,
     );
   }
