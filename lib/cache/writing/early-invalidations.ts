@@ -10,6 +10,13 @@ import { currentScope } from './scope.js';
 const FIRST_ALLOWANCE = 10_000;
 const ALLOWANCE_PER_MESSAGE = 16;
 
+/**
+ * Before a commit, only a write on another connection can be visible. So many messages in a row get the invalidations
+ * then, and one more after each interval, ms. Otherwise an import that reports its progress would keep all caches empty.
+ */
+const UNCOMMITTED_BURST = 3;
+const UNCOMMITTED_INTERVAL_MS = 1_000;
+
 /** The open calls of all caches of a node. While there is none, its messages do not look up their scope. */
 const openCalls = new WeakMap<object, number>();
 
@@ -18,12 +25,8 @@ export class EarlyInvalidations {
   /** `sent`: the running code has just sent them, so its further messages need no others. */
   private state: 'due' | 'sent' | 'closed' = 'due';
   private allowance = FIRST_ALLOWANCE;
-  private hasAwaited = false;
-  /**
-   * A transaction's first message gets them, since the call may have written before it, or on another connection.
-   * Further ones do not, or an import that reports its progress would keep all caches empty.
-   */
-  private isFirstInTransaction = true;
+  /** When a whole `UNCOMMITTED_BURST` is available again, on the node's clock. */
+  private burstRestoredAt = -Infinity;
 
   /** @param send must not throw. */
   constructor(
@@ -32,20 +35,16 @@ export class EarlyInvalidations {
     private readonly send: (invalidation: Invalidation) => void,
   ) {
     countOpenCalls(node, 1);
-    void Promise.resolve().then(() => {
-      this.hasAwaited = true;
-    });
   }
 
   /** Call when a transaction begins or ends within the call. */
   noteTransaction(): void {
-    this.isFirstInTransaction = true;
+    this.burstRestoredAt = -Infinity;
   }
 
   beforeMessage(isBeforeCommit: boolean): void {
-    const mayHaveCommitted = !isBeforeCommit || (this.isFirstInTransaction && this.hasAwaited);
-    this.isFirstInTransaction = false;
-    if (this.state !== 'due' || !mayHaveCommitted) return;
+    if (this.state !== 'due') return;
+    if (isBeforeCommit && !this.admitUncommitted()) return;
     this.state = 'sent';
     // After an `await`, the method may have written again.
     void Promise.resolve().then(() => {
@@ -62,6 +61,14 @@ export class EarlyInvalidations {
     if (this.state === 'closed') return;
     this.state = 'closed';
     countOpenCalls(this.node, -1);
+  }
+
+  private admitUncommitted(): boolean {
+    const now = this.node.clock.now();
+    const restoredAt = Math.max(now, this.burstRestoredAt) + UNCOMMITTED_INTERVAL_MS;
+    if (restoredAt > now + UNCOMMITTED_BURST * UNCOMMITTED_INTERVAL_MS) return false;
+    this.burstRestoredAt = restoredAt;
+    return true;
   }
 }
 

@@ -226,30 +226,35 @@ describe('the cost of a write method', () => {
 
 const nothing = async () => {};
 
-async function emitProgress() {
-  for (let row = 0; row < 5; row++) await emit();
-}
+const emitProgress = (rows, intervalMs) => async () => {
+  for (let row = 0; row < rows; row++) {
+    await emit();
+    await cluster.network.run(intervalMs);
+  }
+};
 
 describe("an ORM's transaction", () => {
-  it('sends no early invalidation before its commit', async () => {
-    expect(await costOf(() => writer.db.transaction(emitProgress))).toBe(await costOf(nothing));
-    await writer.db.transaction(async () => expect(await costOf(emitProgress)).toBe(await costOf(nothing)));
+  it.each([
+    { rows: 50, intervalMs: 0, early: 3 },
+    { rows: 45, intervalMs: 100, early: 7 },
+    { rows: 10, intervalMs: 1_000, early: 10 },
+  ])('sends few early invalidations before its commit: %j', async ({ rows, intervalMs, early }) => {
+    const work = emitProgress(rows, intervalMs);
+    expect(await costOf(() => writer.db.transaction(work))).toBe((await costOf(nothing)) + early);
+    await writer.db.transaction(async () => expect(await costOf(work)).toBe((await costOf(nothing)) + early));
   });
 
-  it('sends one if the method may have written before it', async () => {
-    const work = () => nothing().then(() => writer.db.transaction(emitProgress));
-    expect(await costOf(work)).toBe((await costOf(nothing)) + 1);
-  });
-
-  it('invalidates before its first message, which may follow a write on another connection', async () => {
+  it('invalidates before each of a few messages, which may follow writes on another connection', async () => {
     await writer.prices.change(() =>
       writer.db.transaction(async () => {
-        await nothing();
-        await emit();
-        await cluster.settle();
+        for (let row = 0; row < 3; row++) {
+          price++;
+          await emit();
+          await cluster.settle();
+          expect(new Set(seen.splice(0))).toEqual(new Set([price]));
+        }
       }),
     );
-    expect(new Set(seen)).toEqual(new Set([price]));
   });
 
   it.each([
