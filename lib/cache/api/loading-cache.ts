@@ -203,7 +203,7 @@ export class LoadingCache implements Subscriber, LoadParts {
     if (entry === undefined) return undefined;
     // The calling loader's value would inherit the entry's age, and might expire before it is stored.
     const isNested = scope.dependencies !== undefined;
-    if (isNested && !entry.hasFailedRecheck && this.client.crashes.isDoubted(entry.since)) return undefined;
+    if (isNested && !entry.hasFailedRecheck && this.client.crashes.isDoubted(entry)) return undefined;
     if (scope.transaction !== undefined) return this.findHitIn(scope.transaction, entry, read);
     if (this.entries.isUsable(entry)) return entry;
     if (!this.entries.isUsableAfterFailure(entry)) this.entries.table.delete(read.slot);

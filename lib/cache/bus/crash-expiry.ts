@@ -5,6 +5,12 @@ const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 const MAX_SERIES = 16;
 
+interface Loaded {
+  readonly since: Moment;
+  /** A value's age counts from the end of its load, as for a TTL. Otherwise a slow load would never be cached. */
+  readonly loadMs?: number | undefined;
+}
+
 /**
  * A writer that ends without a leave may owe invalidations, so what was loaded until then expires within `crashTtlMs`,
  * spread evenly. No value expires before it has that age, so repeated crashes cost no more than such a TTL. Nothing
@@ -39,19 +45,20 @@ export class CrashExpiry {
     this.count ??= 0;
   }
 
-  isDoubted({ at }: Moment): boolean {
-    return at < this.lastAt && at < this.doubtedBefore;
+  isDoubted({ since, loadMs = 0 }: Loaded): boolean {
+    return since.at < this.lastAt && since.at + loadMs < this.clock.now() - this.ttlMs;
   }
 
   /** Whether the entry has expired at least `staleMs` ago. Ask this last, since it counts the entry if so. */
-  hasExpired(entry: { readonly since: Moment }, staleMs = 0): boolean {
+  hasExpired(entry: Loaded, staleMs = 0): boolean {
     return entry.since.at < this.lastAt && this.countIfDue(entry, staleMs);
   }
 
-  private countIfDue(entry: { readonly since: Moment }, staleMs: number): boolean {
+  private countIfDue(entry: Loaded, staleMs: number): boolean {
     const { at, sequence } = entry.since;
     const { firstAt } = this.series.find(({ lastAt }) => at < lastAt)!;
-    const expiresAt = Math.max(at + this.ttlMs, firstAt + this.ttlMs * ((sequence * GOLDEN_RATIO) % 1));
+    const loadedAt = at + (entry.loadMs ?? 0);
+    const expiresAt = Math.max(loadedAt + this.ttlMs, firstAt + this.ttlMs * ((sequence * GOLDEN_RATIO) % 1));
     if (this.clock.now() < expiresAt + staleMs) return false;
     if (!this.counted.has(entry)) this.count!++;
     this.counted.add(entry);

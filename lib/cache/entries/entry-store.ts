@@ -128,6 +128,7 @@ export class EntryStore {
       ownTagCount,
       bases: outcome.bases,
       since,
+      loadMs: outcome.loadMs,
       trustedUntil,
       recheckAt,
       isPrivate,

@@ -16,6 +16,8 @@ export interface LoadOutcome {
   readonly bases?: readonly Basis[];
   /** The start of the load, or of its transaction. The value holds all that was invalidated before. */
   readonly since: Moment;
+  /** How long its own load took. */
+  readonly loadMs?: number | undefined;
   /** The end of `sourceLagMs` on the node's clock, or Infinity. After it, the value counts as invalidated. */
   readonly trustedUntil: number;
   /** On `performance.now()`. Infinity unless the load may have come before the end of a transaction. */

@@ -48,6 +48,7 @@ interface Written {
   readonly tags: readonly string[];
   /** The earliest time at which the value's load can have begun. */
   readonly since: Moment;
+  readonly loadMs: number;
   /** On the wall clock, as in Keyv. */
   readonly expiresAt: number;
   /** On the node's clock. Infinity unless the value may predate a change. */
@@ -117,7 +118,7 @@ export class KeyvEntries implements Subscriber {
     const { freshness, crashes } = this.client;
     const isUseless =
       freshness.hidesForLong(fills.since) ||
-      crashes.isDoubted(fills.since) ||
+      crashes.isDoubted(fills) ||
       freshness.hasOutlived(fills.since, this.settings.partitionTtlMs);
     if (isUseless) fills.restart(momentOf(this.node.clock));
     fills.open(performance.now());
@@ -152,6 +153,7 @@ export class KeyvEntries implements Subscriber {
     const mayStore = (fills?.close(performance.now(), digest) ?? true) && !this.client.isBypassing;
     if (fills?.count === 0) this.fills.delete(id);
     const since = fills?.since ?? momentOf(this.node.clock);
+    const loadMs = Math.floor(now - since.at);
     const recheckAt = fills === undefined ? Infinity : this.recheckAt(id, digest, fills, now);
     if (fills !== undefined && this.changes.recordFill(id, digest) >= MAX_DISAGREEMENTS) this.warnOfEvictions(key);
     const previous = this.entries.peek(id);
@@ -159,7 +161,7 @@ export class KeyvEntries implements Subscriber {
     this.changes.recordChange(id, digest, undefined, now);
     this.dropUnless(id, digest, now);
     const isStored =
-      mayStore && this.store(id, { key, data, digest, tags: this.tagsOf(key), since, expiresAt, recheckAt });
+      mayStore && this.store(id, { key, data, digest, tags: this.tagsOf(key), since, loadMs, expiresAt, recheckAt });
     if (!isStored) this.entries.delete(id);
     if (!mayStore) this.client.uncached.recordUnstored(this.client.isBypassing ? 'bypass' : 'overtaken', { id, key });
     if (fills !== undefined) this.countFill(isStored);

@@ -79,7 +79,7 @@ export class SharedLoads {
     await client.whenInputHandled();
     client.flushIfThawed();
     const isHeld = this.entries.unlessHidden(this.entries.table.peek(read.slot)) === entry;
-    const isRecheck = performance.now() >= entry.recheckAt || client.crashes.isDoubted(entry.since);
+    const isRecheck = performance.now() >= entry.recheckAt || client.crashes.isDoubted(entry);
     if (!isHeld || !isRecheck || !this.entries.isUsableAfterFailure(entry)) return failure;
     if (!entry.hasFailedRecheck) this.recordFailure(entry, read, failure.value);
     entry.hasFailedRecheck = true;

@@ -110,6 +110,21 @@ describe('after a replica has crashed', () => {
   });
 });
 
+it('a load that takes longer than crashTtlMs is cached for that long after a crash', async () => {
+  const { cluster, reader, writer, pass } = await start();
+  const keyv = new Keyv(new GwyhKeyvStore(reader.node, { maxLoadMs: '1m' }));
+  const load = () => cluster.sleep(40_000).then(() => 'old');
+  const read = () => cluster.outcome(Promise.all([reader.cache.wrap('report', () => 'new'), keyv.get('report')]));
+  void reader.cache.wrap('report', load);
+  void keyv.get('report').then(async () => keyv.set('report', await load()));
+  await pass(1_000);
+  writer.crash();
+  await pass(68_000);
+  expect(await read()).toEqual(['old', 'old']);
+  await pass(2_000);
+  expect(await read()).toEqual(['new', undefined]);
+});
+
 it('repeated crashes expire no entry before it is as old as crashTtlMs', async () => {
   const { add, reader, pass, read } = await start();
   for (let i = 0; i < 7; i++) {
