@@ -36,11 +36,17 @@ it('beyond maxHandlerBacklogBytes, one-way messages block the event loop, and no
 
 const listen = ({ node, computeFor }) => node.channel('work').onBroadcast(() => computeFor(20)('message'));
 
-it("maxHandlerBacklogBytes bounds a channel's backlog too", async () => {
-  const { cluster, worker, api } = await startPair(listen, undefined, { server: { maxHandlerBacklogBytes: 65_536 } });
+it.each([
+  { limit: 65_536, expected: 65_536 * 1_024 },
+  { limit: 2 ** 30, expected: 2 ** 30 },
+])("maxHandlerBacklogBytes raises the limit of a channel's backlog, and never lowers it: %j", async row => {
+  const { cluster, worker, api } = await startPair(listen, undefined, {
+    server: { maxHandlerBacklogBytes: row.limit },
+  });
   for (const _ of upTo(300)) void api.node.channel('work').broadcast(bytes());
-  await cluster.pass(1_000);
-  expect(worker.warnings).toContainEqual(expect.stringContaining('GWYH_HANDLER_BACKLOG_FULL'));
+  await cluster.pass(7_000, 50);
+  expect(worker.started).toHaveLength(300);
+  expect(worker.node.parts.backlogs.paced.at(-1).backlog.maxBytes).toBe(row.expected);
 });
 
 const project = ({ onEvent }) => onEvent('row', 20);
@@ -110,14 +116,18 @@ it('the rest of a burst stays with its sender, whose requests pass it', async ()
 });
 
 it.each([
-  { hasCalled: true, waiting: count => count < 400 },
-  { hasCalled: false, waiting: count => count > 700 },
-])('a listener without request handlers takes a whole burst in, unless it has sent requests: %j', async row => {
-  const { cluster, worker, api } = await startPair(
-    ({ onEvent }) => onEvent('index', 10),
-    ({ onRequest }) => onRequest('count', 0),
+  { caller: 'worker', agoMs: 0, waiting: count => count < 400 },
+  { caller: 'api', agoMs: 55_000, waiting: count => count < 400 },
+  { caller: 'api', agoMs: 61_000, waiting: count => count > 700 },
+  { caller: undefined, agoMs: 0, waiting: count => count > 700 },
+])('a listener takes a whole burst in, unless it has lately exchanged requests with the sender: %j', async row => {
+  const pair = await startPair(
+    each => [each.onEvent('index', 10), each.onRequest('ask-api', 0)],
+    ({ onRequest }) => onRequest('ask-worker', 0),
   );
-  if (row.hasCalled) await cluster.outcome(worker.send('count', 0));
+  const { cluster, worker, api } = pair;
+  if (row.caller) await cluster.outcome(pair[row.caller].send(`ask-${row.caller}`, 0));
+  await cluster.pass(row.agoMs, 1_000);
   for (const _ of upTo(1_200)) void api.emit('index', 'x'.repeat(2_000));
   await cluster.pass(2_500, 50);
   expect(worker.server.metrics().eventsWaiting).toSatisfy(row.waiting);

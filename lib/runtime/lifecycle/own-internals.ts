@@ -1,5 +1,4 @@
 import type { BroadcastEvent, MissedInfo, NodeId } from '../../engine/index.js';
-import { isApplicationNamespace } from '../base/reserved-names.js';
 import { ownApplication } from '../config/application.js';
 import type { Expectation } from '../config/expected-groups.js';
 import { parseZones } from '../config/zones.js';
@@ -154,7 +153,6 @@ export class OwnInternals implements NodeInternals {
   }
 
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void {
-    this.#parts.backlogs.usesRequests ||= isApplicationNamespace(options.namespace ?? '');
     return this.#parts.handlers.add(name, handler, options);
   }
 

@@ -1,9 +1,15 @@
-import type { HandlerLoad, NodeId } from '../../../engine/index.js';
+import { type HandlerLoad, type NodeId, put } from '../../../engine/index.js';
 import type { Log } from '../../base/log.js';
 import { SERVER_OPTIONS } from '../../config/option-table.js';
 import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import type { Place } from '../scheduling/handler-scheduler.js';
 import { type BacklogHost, HandlerBacklog } from './handler-backlog.js';
+
+const DEFAULT_MAX_BYTES = SERVER_OPTIONS.maxHandlerBacklogBytes.default;
+
+/** After a request between two members, further ones are expected for this long, ms. */
+const REQUESTS_EXPECTED_MS = 60_000;
+const MAX_REQUEST_PARTNERS = 4_096;
 
 /** A backlog whose senders are slowed, and the number of events that its handlers have started. */
 interface PacedBacklog {
@@ -14,16 +20,21 @@ interface PacedBacklog {
 /** Everything that waits for a node's handlers: the events of each server and channel, one-way messages and replies. */
 export class Backlogs {
   /** The limit of each backlog. A server sets it to its `maxHandlerBacklogBytes`. */
-  maxBytes = SERVER_OPTIONS.maxHandlerBacklogBytes.default;
-  /** Whether the application serves or has sent requests. If not, a burst delays none, and is safer here than with its sender. */
-  usesRequests = false;
+  maxBytes = DEFAULT_MAX_BYTES;
+  /** When the application last got a request from each member, or sent it one. */
+  private readonly requestedAt = new Map<NodeId, number>();
   private readonly paced: PacedBacklog[] = [];
   private heldBytes = 0;
 
   constructor(private readonly host: BacklogHost) {}
 
-  create(lane: string, logger: Log, countHandled: () => number): HandlerBacklog {
-    const backlog = new HandlerBacklog(this.host, lane, this.maxBytes, logger);
+  /** For channels, adapters and `onBroadcast()`. A limit that was lowered for a server's handlers must not drop their messages. */
+  createForListeners(lane: string, logger: Log, countHandled: () => number): HandlerBacklog {
+    return this.create(lane, logger, countHandled, Math.max(DEFAULT_MAX_BYTES, this.maxBytes));
+  }
+
+  create(lane: string, logger: Log, countHandled: () => number, maxBytes = this.maxBytes): HandlerBacklog {
+    const backlog = new HandlerBacklog(this.host, lane, maxBytes, logger);
     this.paced.push({ backlog, countHandled });
     return backlog;
   }
@@ -40,7 +51,14 @@ export class Backlogs {
       .map(({ backlog, countHandled }) => ({ ...backlog.loadOf(origin), handled: countHandled() }));
     if (loads.length === 0) return undefined;
     const load = loads.reduce(combineLoads);
-    return this.usesRequests && lane === APPLICATION_LANE ? load : { ...load, delaysRequests: false };
+    // A burst that delays no request is safer here than with its sender, which may crash.
+    const sinceRequestMs = this.host.clock.now() - (this.requestedAt.get(origin) ?? -Infinity);
+    const expectsRequests = lane === APPLICATION_LANE && sinceRequestMs < REQUESTS_EXPECTED_MS;
+    return expectsRequests ? load : { ...load, delaysRequests: false };
+  }
+
+  recordRequest(member: NodeId, now: number): void {
+    put(this.requestedAt, member, now, MAX_REQUEST_PARTNERS);
   }
 
   /**

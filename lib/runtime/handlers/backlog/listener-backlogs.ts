@@ -68,7 +68,7 @@ export class ListenerBacklogs {
   }
 
   private hold(lane: Lane, event: BroadcastEvent): void {
-    lane.backlog ??= this.host.backlogs.create(lane.name, this.host.logger, () => lane.handled);
+    lane.backlog ??= this.host.backlogs.createForListeners(lane.name, this.host.logger, () => lane.handled);
     const copy = event.copy();
     lane.backlog.add(lane.backlog.loop, copy, copy.end, () => {
       this.start(lane, copy);
