@@ -102,7 +102,7 @@ export class KeyvEntries implements Subscriber {
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    const id = idOf(this.path, key);
+    const id = this.idOf(key);
     const found = this.findAfterInput(id);
     const entry = found instanceof Promise ? await found : found;
     if (entry !== undefined) {
@@ -128,7 +128,7 @@ export class KeyvEntries implements Subscriber {
   }
 
   async getWithExpiry(key: string): Promise<{ value: unknown; expires?: number } | undefined> {
-    const found = this.findAfterInput(idOf(this.path, key));
+    const found = this.findAfterInput(this.idOf(key));
     const entry = found instanceof Promise ? await found : found;
     // `get()` opens the fill.
     if (entry === undefined) return this.get(key);
@@ -137,7 +137,7 @@ export class KeyvEntries implements Subscriber {
   }
 
   async has(key: string): Promise<boolean> {
-    const id = idOf(this.path, key);
+    const id = this.idOf(key);
     const isHit = (await this.findAfterInput(id)) !== undefined;
     if (!isHit) this.checkMiss(id, key);
     return isHit;
@@ -145,7 +145,7 @@ export class KeyvEntries implements Subscriber {
 
   async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
     this.client.flushIfThawed();
-    const id = idOf(this.path, key);
+    const id = this.idOf(key);
     const now = this.node.clock.now();
     const { digest, expiresAt = Date.now() + (ttlMs || Infinity) } = readEnvelope(data);
     this.checkSet(id, key, digest);
@@ -173,7 +173,7 @@ export class KeyvEntries implements Subscriber {
   }
 
   async delete(key: string): Promise<boolean> {
-    const id = idOf(this.path, key);
+    const id = this.idOf(key);
     this.names.check('invalidation', 'key', this.withoutNamespace(key));
     const entry = this.findHeld(id);
     if (entry !== undefined) entry.isOverwritten = true;
@@ -295,6 +295,12 @@ export class KeyvEntries implements Subscriber {
 
   private get tag(): string {
     return namespaceTag(this.path);
+  }
+
+  /** Leaves out the `defaultPrefix`, so that replicas with different releases of Keyv invalidate each other. */
+  private idOf(key: string): string {
+    const hasDefaultPrefix = this.defaultPrefix !== '' && !this.namespace;
+    return idOf(this.path, hasDefaultPrefix ? this.withoutNamespace(key) : key);
   }
 
   /** The id of a long key is a hash, and cannot be converted. So its entry has the one without a namespace as a tag. */

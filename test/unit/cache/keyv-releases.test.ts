@@ -32,6 +32,23 @@ it('the store has the URL that Keyv 4 searches, and does not report the prefix t
   expect(instances[0].warnings).toEqual([]);
 });
 
+it('replicas with and without that prefix invalidate each other', async () => {
+  const { caches, settle } = await startCaches(2, node => new GwyhKeyvStore(node));
+  void caches[0].opts.url;
+  const keys = ['undefined:price', 'price'];
+  for (const [reader, writer] of [
+    [0, 1],
+    [1, 0],
+  ]) {
+    await caches[reader].set(keys[reader], 1);
+    await settle();
+    expect(await caches[reader].get(keys[reader])).toBe(1);
+    await caches[writer].delete(keys[writer]);
+    await settle();
+    expect(await caches[reader].get(keys[reader])).toBeUndefined();
+  }
+});
+
 describe.each([
   ['a key', 'list'],
   ['a key that begins with the namespace', 'users:1'],
