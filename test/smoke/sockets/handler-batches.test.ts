@@ -43,6 +43,24 @@ it('handlers that run back to back share their writes', async () => {
   expect(seen.writes).toBeLessThan(24);
 });
 
+it.each([
+  { bytes: 1_900, isShort: false },
+  { bytes: 2_100, isShort: true },
+])('large requests run in short batches, so that the next ones are read: %j', async ({ bytes, isShort }) => {
+  const batch = { size: 0, largest: 0 };
+  const convert = () => {
+    if (batch.size++ === 0) process.nextTick(() => (batch.size = 0));
+    batch.largest = Math.max(batch.largest, batch.size);
+    compute(2);
+    return 'done';
+  };
+  await start(server => server.addHandler('convert', convert));
+  const client = await start();
+  await cluster.ready();
+  await Promise.all(upTo(100).map(() => lastValueFrom(client.send('convert', 'x'.repeat(bytes)))));
+  expect(batch.largest <= 5).toBe(isShort);
+});
+
 it('a reply follows the events that its handler has emitted', async () => {
   let projected = 0;
   // Like Nest, which calls the method after its guards and pipes.
