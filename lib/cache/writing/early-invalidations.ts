@@ -37,7 +37,7 @@ export class EarlyInvalidations {
     countOpenCalls(node, 1);
   }
 
-  /** Call when a transaction begins or ends within the call. */
+  /** Call when a transaction other than a savepoint begins or ends within the call. */
   noteTransaction(): void {
     this.burstRestoredAt = -Infinity;
   }

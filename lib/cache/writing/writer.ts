@@ -73,7 +73,7 @@ export class Writer {
     const scope = currentScope(this.node);
     const transaction = new Transaction(scope.transaction?.running, momentOf(this.node.clock), traits);
     if (scope.writes.some(write => write.isRunning)) transaction.noteWrite();
-    for (const { early } of scope.writes) early?.noteTransaction();
+    if (!traits.isSavepoint) for (const { early } of scope.writes) early?.noteTransaction();
     this.recent.sequences.rememberIds();
     let result: unknown;
     try {
@@ -118,7 +118,7 @@ export class Writer {
       );
     }
     const scope = currentScope(this.node);
-    for (const { early } of scope.writes) early?.noteTransaction();
+    if (!transaction.traits.isSavepoint) for (const { early } of scope.writes) early?.noteTransaction();
     const isOutermost = !transaction.traits.isSavepoint && scope.transaction?.running === undefined;
     await sendRepeats(transaction.end(), (invalidation, settings) =>
       isOutermost ? this.sendFollowed(invalidation, settings) : this.invalidate(invalidation, settings),
