@@ -45,8 +45,9 @@ export class Dependencies {
   trustedUntil = Infinity;
   /** The earliest recheck of one of the values. */
   recheckAt = Infinity;
-  /** When the load of the oldest value began, on the node's clock. */
+  /** The earliest start and the earliest end of the values' loads, on the node's clock. */
   oldestAt = Infinity;
+  oldestEndAt = Infinity;
   /** The loads that the values were built from, by key. Undefined without `distribute`, and once one is not known. */
   bases: Map<string, Basis> | undefined;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
@@ -63,11 +64,12 @@ export class Dependencies {
     this.state = 'overflowed';
   }
 
-  addOutcome({ tags, bases, trustedUntil, recheckAt, since }: LoadOutcome, sequence: number): void {
+  addOutcome({ tags, bases, trustedUntil, recheckAt, since, loadMs = 0 }: LoadOutcome, sequence: number): void {
     this.add(tags, sequence);
     this.trustedUntil = Math.min(this.trustedUntil, trustedUntil);
     this.recheckAt = Math.min(this.recheckAt, recheckAt);
     this.oldestAt = Math.min(this.oldestAt, since.at);
+    this.oldestEndAt = Math.min(this.oldestEndAt, since.at + loadMs);
     if (bases === undefined) this.bases = undefined;
     for (const basis of bases ?? []) {
       const key = basis.tags[0]!;

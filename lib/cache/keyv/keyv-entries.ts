@@ -118,7 +118,7 @@ export class KeyvEntries implements Subscriber {
     const { freshness, crashes } = this.client;
     const isUseless =
       freshness.hidesForLong(fills.since) ||
-      crashes.isDoubted(fills) ||
+      crashes.isDoubted({ since: fills.since, loadMs: this.settings.maxLoadMs }) ||
       freshness.hasOutlived(fills.since, this.settings.partitionTtlMs);
     if (isUseless) fills.restart(momentOf(this.node.clock));
     fills.open(performance.now());

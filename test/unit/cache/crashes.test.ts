@@ -110,7 +110,7 @@ describe('after a replica has crashed', () => {
   });
 });
 
-it('a load that takes longer than crashTtlMs is cached for that long after a crash', async () => {
+it('a load that takes longer than crashTtlMs, and what is built on it, is cached for that long after a crash', async () => {
   const { cluster, reader, writer, pass } = await start();
   const keyv = new Keyv(new GwyhKeyvStore(reader.node, { maxLoadMs: '1m' }));
   const load = () => cluster.sleep(40_000).then(() => 'old');
@@ -119,8 +119,15 @@ it('a load that takes longer than crashTtlMs is cached for that long after a cra
   void keyv.get('report').then(async () => keyv.set('report', await load()));
   await pass(1_000);
   writer.crash();
-  await pass(68_000);
-  expect(await read()).toEqual(['old', 'old']);
+  await pass(34_000);
+  // A further miss must not overtake the running fill.
+  void keyv.get('report');
+  await pass(10_000);
+  const readPage = text =>
+    cluster.outcome(reader.cache.wrap('page', () => reader.cache.wrap('report', load).then(() => text)));
+  await readPage('old');
+  await pass(24_000);
+  expect([...(await read()), await readPage('new')]).toEqual(['old', 'old', 'old']);
   await pass(2_000);
   expect(await read()).toEqual(['new', undefined]);
 });
