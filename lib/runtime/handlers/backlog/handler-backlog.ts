@@ -19,6 +19,7 @@ const CHECK_MS = 100;
 
 /** What a backlog needs from its node. */
 export interface BacklogHost {
+  readonly ownId?: NodeId;
   readonly clock: Clock;
   readonly scheduler: HandlerScheduler;
   isClosed(): boolean;
@@ -177,7 +178,8 @@ export class HandlerBacklog {
   }
 
   private takePlace(event: WaitingEvent): void {
-    const place = { start: () => this.leaveLoop(event), since: event.since, handlers: event.target };
+    const bytes = event.origin.id === this.host.ownId ? 0 : event.bytes - ENTRY_BYTES;
+    const place = { start: () => this.leaveLoop(event), since: event.since, bytes, handlers: event.target };
     this.host.scheduler.waitInOrder(event.origin.id, place, this.lane);
   }
 
