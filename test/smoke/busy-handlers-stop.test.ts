@@ -72,12 +72,12 @@ it("the only worker's jobs go back to their sender at the deadline, and run on i
 const render = ({ onRequest }) => onRequest('render', 20);
 
 describe('the waiting requests of a replica that stops', () => {
-  it('go to another one after 2 s', async () => {
+  it('go to another one at the deadline', async () => {
     const { cluster, api, stop } = await startService(render, { replicas: 2 });
-    const replies = Promise.all(upTo(600).map(id => api.send('render', id)));
+    const replies = Promise.all(upTo(800).map(id => api.send('render', id)));
     await cluster.pass(200);
-    expect(await stop()).toSatisfy(ms => ms > 2_000 && ms < 3_000);
-    expect(await cluster.outcome(replies)).toEqual(upTo(600));
+    expect(await stop()).toSatisfy(ms => ms > 5_000 && ms < 6_000);
+    expect(await cluster.outcome(replies)).toEqual(upTo(800));
   });
 
   it('stay if the other one stops too', async () => {

@@ -74,9 +74,6 @@ export const REQUEST_OVERHEAD_BYTES = 1_024;
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** The body of a `keepAlive` that asks a draining member to refuse the request, unless its handler has started. */
-export const RETURN_IF_WAITING: Uint8Array = Uint8Array.of(1);
-
 const MAX_NAME_BYTES = 1_024;
 
 export interface HandlerName {

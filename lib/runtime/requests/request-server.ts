@@ -9,7 +9,6 @@ import {
   KEEP_ALIVE_MS,
   Kind,
   REQUEST_OVERHEAD_BYTES,
-  RETURN_IF_WAITING,
   type HandlerName,
 } from '../messaging/messages.js';
 import { ReplyQueue } from './reply-queue.js';
@@ -96,15 +95,14 @@ export class RequestServer implements ReplySink {
     } else if (kind === Kind.drainingAck) {
       if (caller !== undefined) caller.state = 'idle';
     } else if (request === undefined) this.parts.messenger.send(from, Kind.unknownRequest, id, undefined, -id);
-    else if (message.body?.[0] === RETURN_IF_WAITING[0] && !request.hasStarted) this.returnToCaller(request);
     else request.silentIntervals = 0;
   }
 
   /**
    * Returns the requests whose handlers have not started to their callers. They could otherwise start after the
    * application has ended.
-   * @param which `movable` keeps those that no replica could answer, and those without a `concurrency`. Their callers
-   * ask for them, since only they know whether a request is meant for this very member.
+   * @param which `movable` keeps those that no replica could answer, and those that wait only for the event loop.
+   * The other replicas are likely to be as busy, or to stop too.
    */
   refuseWaiting(which: 'movable' | 'all'): void {
     const queued = this.waiting
