@@ -21,6 +21,24 @@ export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
     ratios: { datagrams: 1.5 },
   },
   {
+    reason: 'Requests draw no other traffic, so the acks of an instance that yields weigh more.',
+    releases: ['0.12.0'],
+    appliesTo: plan => hasLongCpuBacklog(plan) && plan.calls.kinds.every(kind => kind === 'request'),
+    ratios: { datagrams: 1.7 },
+  },
+  {
+    reason: 'An instance with a long backlog for the CPU reports it with "missed", instead of being silently late.',
+    releases: ['0.12.0'],
+    appliesTo: hasLongCpuBacklog,
+    ratios: { missed: 2, warnings: 2 },
+  },
+  {
+    reason: 'A stopping instance ends a long backlog for the CPU after 5 s. It logs that, and confirmed emits fail.',
+    releases: ['0.12.0', '0.13.0'],
+    appliesTo: plan => hasLongCpuBacklog(plan) && plan.deploy !== undefined,
+    ratios: { failedEmits: 1.6, warnings: 1.7 },
+  },
+  {
     reason: 'Callers wait for the confirmations that an instance with a long backlog for the CPU now sends.',
     releases: ['0.12.0'],
     appliesTo: plan => hasLongCpuBacklog(plan) && plan.calls.confirms,
