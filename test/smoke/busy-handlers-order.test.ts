@@ -103,7 +103,7 @@ it.each([
   expect(await cluster.outcome(passed)).toEqual(row.passed);
 });
 
-it('the requests of a sender pass its burst', async () => {
+it('the rest of a burst stays with its sender, whose requests pass it', async () => {
   const { cluster, worker, api } = await startPair(each => [each.onEvent('index', 10), each.onRequest('count', 0)]);
   for (const id of upTo(1_200)) void api.emit('index', `${id} ${'x'.repeat(2_000)}`);
   const replies = [];
@@ -115,57 +115,29 @@ it('the requests of a sender pass its burst', async () => {
   expect(worker.started.filter(data => typeof data === 'string').map(data => parseInt(data))).toEqual(upTo(1_200));
 });
 
-const index = workMs => each => [each.onEvent('index', workMs), each.onRequest('count', 0)];
-const emitRows = (sender, count, size) => upTo(count).forEach(() => void sender.emit('index', 'x'.repeat(size)));
-const countRows = ({ started }) => started.filter(data => typeof data === 'string' && data[0] === 'x').length;
+it('a request follows a loop of awaited emits, although it has to wait for 10 s', async () => {
+  const { cluster, worker, api } = await startPair(each => [each.onEvent('index', 50), each.onRequest('commit', 0)]);
+  for (const _ of upTo(200)) await cluster.outcome(api.emit('index', 'x'.repeat(2_000)));
+  await cluster.outcome(api.send('commit', 'commit'));
+  expect(worker.started.indexOf('commit')).toBe(200);
+});
 
 it.each([
-  { case: 'large and slow', events: 400, size: 2_000, workMs: 10, passes: true },
-  { case: 'over within 2 s', events: 900, size: 500, workMs: 2, passes: false },
-  { case: 'of few events', events: 100, size: 2_800, workMs: 40, passes: false },
-  { case: 'of few bytes', events: 400, size: 500, workMs: 10, passes: false },
-  { case: 'of its own instance', events: 400, size: 2_000, workMs: 10, passes: false, isOwn: true },
-])('a request behind a burst that is $case passes it: $passes', async ({ events, size, workMs, passes, isOwn }) => {
-  const { cluster, worker, api } = await startPair(index(workMs), undefined, { deliverToSelf: true });
-  const sender = isOwn ? worker : api;
-  emitRows(sender, events, size);
-  // A request waits only half a second for events that have not arrived.
-  await cluster.pass(1_000, 50);
-  await cluster.outcome(sender.send('count', 0));
-  expect(worker.started.indexOf(0) < events).toBe(passes);
-});
-
-it('a listener handles a whole burst although its sender, which also sends requests, crashes', async () => {
-  const { cluster, worker, api } = await startPair(index(10));
-  await cluster.outcome(api.send('count', 0));
-  emitRows(api, 1_200, 2_000);
-  await cluster.outcome(api.send('count', 0));
-  await cluster.pass(1_000, 50);
-  cluster.network.conditions = () => ({ loss: 1 });
-  await cluster.pass(15_000, 100);
-  expect(countRows(worker)).toBe(1_200);
-});
-
-it('one-way messages take turns with the burst that they pass', async () => {
-  const { cluster, worker, api } = await startPair(each => [index(10)(each), serveNotes(each)]);
-  emitRows(api, 1_200, 2_000);
-  await cluster.pass(2_500, 50);
-  for (const _ of upTo(50)) void api.node.sendTo(worker.node.id, 'note', bytes());
-  await cluster.pass(2_500, 50);
-  const [first, last] = [worker.started.indexOf('note'), worker.started.lastIndexOf('note')];
-  expect(last - first).toBe(2 * 49);
-});
-
-it('a reply passes the burst that its handler has emitted', async () => {
-  const { cluster, worker } = await startPair(index(10), api =>
-    api.node.serve('import', async () => {
-      emitRows(api, 1_200, 2_000);
-      await cluster.sleep(1_000);
-      return bytes('done');
-    }),
+  { caller: 'worker', agoMs: 0, waiting: count => count < 400 },
+  { caller: 'api', agoMs: 55_000, waiting: count => count < 400 },
+  { caller: 'api', agoMs: 61_000, waiting: count => count > 700 },
+  { caller: undefined, agoMs: 0, waiting: count => count > 700 },
+])('a listener takes a whole burst in, unless it has lately exchanged requests with the sender: %j', async row => {
+  const pair = await startPair(
+    each => [each.onEvent('index', 10), each.onRequest('ask-api', 0)],
+    ({ onRequest }) => onRequest('ask-worker', 0),
   );
-  await cluster.outcome(worker.node.request('import', bytes()));
-  expect(countRows(worker)).toBeLessThan(300);
+  const { cluster, worker, api } = pair;
+  if (row.caller) await cluster.outcome(pair[row.caller].send(`ask-${row.caller}`, 0));
+  await cluster.pass(row.agoMs, 1_000);
+  for (const _ of upTo(1_200)) void api.emit('index', 'x'.repeat(2_000));
+  await cluster.pass(2_500, 50);
+  expect(worker.server.metrics().eventsWaiting).toSatisfy(row.waiting);
 });
 
 it.each([

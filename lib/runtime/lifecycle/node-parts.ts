@@ -99,7 +99,6 @@ export class NodeParts {
       (channelId, listener) => this.handlers.interest.set(channelId, listener),
     );
     this.backlogs = new Backlogs({
-      ownId: this.id,
       clock: network,
       scheduler: this.handlerScheduler,
       isClosed: host.isClosed,

@@ -23,8 +23,8 @@ export class HeldReplies {
     const held = this.held.get(call) ?? this.holdIfNeeded(call, sender);
     if (held === undefined) return callListener(this.parts, notify);
     held.notifications.push(notify);
-    const start = (): void => this.tellNext(call, held);
-    this.parts.backlogs.hold(held.sender, bytes + REQUEST_OVERHEAD_BYTES, { start, kind: 'reply' });
+    const place = { start: () => this.tellNext(call, held), isReply: true };
+    this.parts.backlogs.hold(held.sender, bytes + REQUEST_OVERHEAD_BYTES, place);
   }
 
   /** The caller has cancelled, and must hear nothing more. */

@@ -83,6 +83,13 @@ export class RequestServer implements ReplySink {
     return [...this.callers.values()].some(({ state, awaitedUntil }) => state === 'notified' && now < awaitedUntil);
   }
 
+  /** Call for a message that waits for its caller's earlier events. A whole burst can arrive before it is received. */
+  expect({ from, kind, body }: UnicastEvent): void {
+    const name = kind === Kind.request && body ? decodeHandlerName(body, this.lastName) : undefined;
+    const registration = name && this.parts.handlers.find(name);
+    if (registration?.runsApplicationCode) this.parts.backlogs.recordRequest(from, this.parts.scheduler.now());
+  }
+
   receive(message: UnicastEvent): void {
     const { from, kind, id } = message;
     const caller = this.callers.get(from);
@@ -240,8 +247,9 @@ export class RequestServer implements ReplySink {
     this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
     this.parts.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
     if (registration.meter !== undefined) registration.meter.backlog++;
-    if (registration.runsApplicationCode) this.waiting.add(request, name);
-    else this.replies.start(request);
+    if (!registration.runsApplicationCode) return this.replies.start(request);
+    this.parts.backlogs.recordRequest(caller.identity.id, this.parts.scheduler.now());
+    this.waiting.add(request, name);
   }
 
   /** The handler gets a request that is already over, so that it holds no memory here and cannot reply. */
@@ -268,7 +276,7 @@ export class RequestServer implements ReplySink {
       if (this.waitingOneWay.delete(request)) this.runOneWay(request);
     };
     this.waitingOneWay.add(request);
-    this.parts.backlogs.hold(from, payload.length + REQUEST_OVERHEAD_BYTES, { start, kind: 'one-way' });
+    this.parts.backlogs.hold(from, payload.length + REQUEST_OVERHEAD_BYTES, { start });
   }
 
   private runOneWay(request: ServedRequest): void {

@@ -119,7 +119,7 @@ export class WaitingRequests {
     const start = (): void => {
       if (waiting.request !== undefined) this.enqueue(queue, waiting);
     };
-    this.parts.handlerScheduler.waitInOrder(sender, { start, kind: 'request', since: waiting.since });
+    this.parts.handlerScheduler.waitInOrder(sender, { start, since: waiting.since });
   }
 
   private enqueue(queue: RequestQueue, waiting: WaitingRequest): void {

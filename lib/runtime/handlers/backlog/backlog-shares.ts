@@ -80,7 +80,9 @@ export class BacklogShares {
     const room = share.isSlowed ? this.roomOf(share, backlogBytes, now) : Infinity;
     let waiting = 0;
     for (const [queue, events] of share.events) if (room < 0 || hasRecentEvents(share, queue, now)) waiting += events;
-    return { waiting, waitingSegments: share.waitingSegments, room };
+    const delaysRequests =
+      room < Infinity && [...share.events].some(([queue, events]) => events > 0 && queue.delaysRequests);
+    return { waiting, waitingSegments: share.waitingSegments, room, delaysRequests };
   }
 
   private roomOf(share: Share, backlogBytes: number, now: number): number {

@@ -19,7 +19,6 @@ const CHECK_MS = 100;
 
 /** What a backlog needs from its node. */
 export interface BacklogHost {
-  readonly ownId?: NodeId;
   readonly clock: Clock;
   readonly scheduler: HandlerScheduler;
   isClosed(): boolean;
@@ -178,8 +177,7 @@ export class HandlerBacklog {
   }
 
   private takePlace(event: WaitingEvent): void {
-    const bytes = event.origin.id === this.host.ownId ? 0 : event.bytes - ENTRY_BYTES;
-    const place = { start: () => this.leaveLoop(event), since: event.since, bytes, handlers: event.target };
+    const place = { start: () => this.leaveLoop(event), since: event.since, handlers: event.target };
     this.host.scheduler.waitInOrder(event.origin.id, place, this.lane);
   }
 

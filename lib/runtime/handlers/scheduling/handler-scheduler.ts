@@ -1,5 +1,5 @@
 import { Fifo, type NodeId, put } from '../../../engine/index.js';
-import { type Place, SenderQueue } from './sender-queue.js';
+import { runInCleanContext } from '../../base/async-context.js';
 import { type SliceClock, TimeSlice } from './time-slice.js';
 
 /** What each waiting queue may use in one round, ms. One that takes longer sits out the next rounds. */
@@ -21,6 +21,17 @@ export interface ReadyQueue {
   startNext(): boolean;
 }
 
+/** A message's place among those of its sender. */
+export interface Place {
+  readonly start: () => void;
+  /** When it arrived, on the node's clock. Undefined for a notification, which a shutdown does not wait for. */
+  readonly since?: number;
+  /** Says whether `concurrency` may hold it back too. */
+  readonly handlers?: { readonly isLimited: boolean } | undefined;
+  /** A reply also waits until the methods of earlier event handlers have been called. */
+  readonly isReply?: boolean | undefined;
+}
+
 /** How the scheduler and the source of messages take turns. */
 export interface MessageSource {
   hasInput(): boolean;
@@ -28,6 +39,51 @@ export interface MessageSource {
   beforeHandlers(): void;
   /** The scheduler takes messages again. */
   afterHandlers(): void;
+}
+
+/** What one sender's messages do when their turn comes, in order of arrival. */
+class SenderQueue implements ReadyQueue {
+  debtMs = 0;
+  /** When its last message other than a reply arrived. */
+  lastArrivalAt = -Infinity;
+  private readonly places = new Fifo<Place>();
+
+  constructor(
+    readonly sender: NodeId,
+    readonly lane: string,
+    private readonly slice: TimeSlice,
+    private readonly onEmpty: () => void,
+  ) {}
+
+  get length(): number {
+    return this.places.length;
+  }
+
+  get waitingSince(): number | undefined {
+    for (let i = 0; i < this.places.length; i++) {
+      const { handlers, since } = this.places.at(i)!;
+      if (since !== undefined && !handlers?.isLimited) return since;
+    }
+    return undefined;
+  }
+
+  push(place: Place): void {
+    this.places.push(place);
+    if (!place.isReply) this.lastArrivalAt = place.since ?? this.lastArrivalAt;
+  }
+
+  startNext(): boolean {
+    const mustPause = this.places.peek()?.isReply && this.slice.awaitEventHandlers();
+    if (!mustPause) this.startFirst();
+    return this.places.length > 0;
+  }
+
+  startFirst(): void {
+    const place = this.places.shift();
+    if (place === undefined) return;
+    runInCleanContext(place.start);
+    if (this.places.length === 0) this.onEmpty();
+  }
 }
 
 /**
@@ -90,7 +146,10 @@ export class HandlerScheduler {
 
   /** Calls the place's `start` when a handler may start, after those of the sender's earlier messages. The caller bounds their number. */
   waitInOrder(sender: NodeId, place: Place, lane = ''): void {
-    const queue = this.senders.get(sender + lane) ?? this.addSender(sender, lane);
+    const { senders } = this;
+    const key = sender + lane;
+    const queue =
+      senders.get(key) ?? put(senders, key, new SenderQueue(sender, lane, this.slice, () => senders.delete(key)));
     queue.push(place);
     this.wait(queue);
   }
@@ -135,13 +194,6 @@ export class HandlerScheduler {
   whenCaughtUp(self: NodeId): Promise<void> | undefined {
     if ((this.senders.get(self)?.length ?? 0) < MAX_OWN_WAITING) return undefined;
     return new Promise(resolve => this.waitInOrder(self, { start: resolve, since: this.clock.now() }));
-  }
-
-  private addSender(sender: NodeId, lane: string): SenderQueue {
-    const { senders, slice, clock } = this;
-    const key = sender + lane;
-    const host = { slice, now: () => clock.now(), onEmpty: () => senders.delete(key) };
-    return put(senders, key, new SenderQueue(sender, lane, host));
   }
 
   /** The deferred messages came before whatever the caller has, so they take their places first. */

@@ -52,20 +52,34 @@ describe('a listener that stops', () => {
     expect(discards(cluster)).toEqual([expect.stringMatching(`"billing" .* with ${lost} events outstanding`)]);
   });
 
-  it('counts and logs what it drops of a burst that its computing handlers have not finished', async () => {
+  async function stopDuringBurst({ hasRequests }) {
     const { cluster, start: add } = createComputingCluster();
     const worker = await add('billing', ({ onEvent, onRequest }) => [onEvent('index', 10), onRequest('count', 0)]);
     const [api] = [await add('orders'), await add('mail')];
     await cluster.pass(3_000, 50);
+    if (hasRequests) await cluster.outcome(api.send('count', 0));
     for (let id = 0; id < 1_200; id++) void api.emit('index', 'x'.repeat(2_000));
     await cluster.pass(2_000, 50);
     await cluster.outcome(Promise.resolve(worker.server.close()).then(() => worker.node.close()));
     await cluster.pass(2_000, 50);
-    const lost = 1_200 - worker.started.length;
+    const lost = 1_200 - worker.started.filter(data => typeof data === 'string').length;
     expect(lost).toBeGreaterThan(100);
+    return { cluster, worker, api, lost };
+  }
+
+  it('counts and logs what it drops of a burst that it has taken in', async () => {
+    const { cluster, worker, lost } = await stopDuringBurst({ hasRequests: false });
     expect(worker.server.metrics().eventsDropped).toBe(lost);
     expect(worker.warnings).toContainEqual(expect.stringContaining(`Dropped ${lost} events`));
     expect(discards(cluster)).toEqual([]);
+  });
+
+  it('loses the rest of a burst that its computing handlers have left with the sender, which counts it', async () => {
+    const { cluster, api, lost } = await stopDuringBurst({ hasRequests: true });
+    // The last events that it has taken in may be unconfirmed.
+    const counted = api.node.metrics().broadcastsUndelivered;
+    expect(counted - lost).toSatisfy(extra => extra >= 0 && extra < 32);
+    expect(discards(cluster)).toEqual([expect.stringContaining(`${counted} events outstanding`)]);
   });
 
   it('draws no warning if it keeps up with steady events', async () => {
