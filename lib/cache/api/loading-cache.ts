@@ -56,7 +56,6 @@ export class LoadingCache implements Subscriber, LoadParts {
     this.verifier = new Verifier(this, this.entries);
     this.writer = new Writer(node, settings, this.client, this.recent);
     if (settings.commitLagMs > 0) cacheInternalsOf(node).encloseHandlers?.(beginHandler);
-    if (settings.loadDefaults.sourceLagMs > 0) this.recent.times.rememberIds();
     if (settings.loadDefaults.distribute && settings.enabled) this.distribute();
   }
 

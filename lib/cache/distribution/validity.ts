@@ -17,7 +17,6 @@ export class Validity {
     private readonly recent: RecentInvalidations,
     private readonly partitionTtlMs: number,
   ) {
-    recent.times.rememberIds();
     recent.sequences.rememberIds();
   }
 

@@ -187,8 +187,11 @@ describe('sourceLagMs', () => {
   it('of one call covers an invalidation from before its first use', async () => {
     const { a, network } = await start();
     await a.invalidate('k');
+    network.advance(300);
+    await a.invalidate('another key');
     await read(a, 'old', { sourceLagMs: 500 });
-    network.advance(500);
+    expect(a.has('k')).toBe(true);
+    network.advance(200);
     expect(a.has('k')).toBe(false);
   });
 
