@@ -115,9 +115,11 @@ it('the rest of a burst stays with its sender, whose requests pass it', async ()
   expect(worker.started.filter(data => typeof data === 'string').map(data => parseInt(data))).toEqual(upTo(1_200));
 });
 
-it('a request follows a loop of awaited emits, although it has to wait for 10 s', async () => {
+it('a request follows a loop of awaited emits, although it has to wait for seconds', async () => {
   const { cluster, worker, api } = await startPair(each => [each.onEvent('index', 50), each.onRequest('commit', 0)]);
   for (const _ of upTo(200)) await cluster.outcome(api.emit('index', 'x'.repeat(2_000)));
+  // The simulated link needs longer than the half second that a request waits for events on their way.
+  await cluster.pass(1_500, 50);
   await cluster.outcome(api.send('commit', 'commit'));
   expect(worker.started.indexOf('commit')).toBe(200);
 });

@@ -34,6 +34,21 @@ async function start(bytesPerMs) {
 
 const discards = ({ warnings }) => warnings.filter(line => line.includes('GWYH_EVENT_DISCARDED'));
 
+async function stopDuringBurst({ hasRequests }) {
+  const { cluster, start: add } = createComputingCluster();
+  const worker = await add('billing', ({ onEvent, onRequest }) => [onEvent('index', 10), onRequest('count', 0)]);
+  const [api] = [await add('orders'), await add('mail')];
+  await cluster.pass(3_000, 50);
+  if (hasRequests) await cluster.outcome(api.send('count', 0));
+  for (let id = 0; id < 1_200; id++) void api.emit('index', 'x'.repeat(2_000));
+  await cluster.pass(2_000, 50);
+  await cluster.outcome(Promise.resolve(worker.server.close()).then(() => worker.node.close()));
+  await cluster.pass(2_000, 50);
+  const lost = 1_200 - worker.started.filter(data => typeof data === 'string').length;
+  expect(lost).toBeGreaterThan(100);
+  return { cluster, worker, api, lost };
+}
+
 describe('a listener that stops', () => {
   it.each([
     ['are counted and logged', false],
@@ -51,21 +66,6 @@ describe('a listener that stops', () => {
     expect(sender.metrics().broadcastsUndelivered).toBe(hasOther ? 0 : lost);
     expect(discards(cluster)).toEqual([expect.stringMatching(`"billing" .* with ${lost} events outstanding`)]);
   });
-
-  async function stopDuringBurst({ hasRequests }) {
-    const { cluster, start: add } = createComputingCluster();
-    const worker = await add('billing', ({ onEvent, onRequest }) => [onEvent('index', 10), onRequest('count', 0)]);
-    const [api] = [await add('orders'), await add('mail')];
-    await cluster.pass(3_000, 50);
-    if (hasRequests) await cluster.outcome(api.send('count', 0));
-    for (let id = 0; id < 1_200; id++) void api.emit('index', 'x'.repeat(2_000));
-    await cluster.pass(2_000, 50);
-    await cluster.outcome(Promise.resolve(worker.server.close()).then(() => worker.node.close()));
-    await cluster.pass(2_000, 50);
-    const lost = 1_200 - worker.started.filter(data => typeof data === 'string').length;
-    expect(lost).toBeGreaterThan(100);
-    return { cluster, worker, api, lost };
-  }
 
   it('counts and logs what it drops of a burst that it has taken in', async () => {
     const { cluster, worker, lost } = await stopDuringBurst({ hasRequests: false });
