@@ -30,7 +30,13 @@ export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
     reason: 'An instance with a long backlog for the CPU reports it with "missed", instead of being silently late.',
     releases: ['0.12.0'],
     appliesTo: hasLongCpuBacklog,
-    ratios: { missed: 2, warnings: 2 },
+    ratios: { missed: 2.5, warnings: 2 },
+  },
+  {
+    reason: 'Since handlers yield, the last of a long backlog of events and requests can start later.',
+    releases: ['0.12.0'],
+    appliesTo: plan => hasLongCpuBacklog(plan) && plan.calls.kinds.includes('request'),
+    ratios: { p99Ms: 1.4 },
   },
   {
     reason: 'A stopping instance ends a long backlog for the CPU after 5 s. It logs that, and confirmed emits fail.',
