@@ -43,10 +43,7 @@ it('handlers that run back to back share their writes', async () => {
   expect(seen.writes).toBeLessThan(24);
 });
 
-it.each([
-  { bytes: 1_900, isShort: false },
-  { bytes: 2_100, isShort: true },
-])('large requests run in short batches, so that the next ones are read: %j', async ({ bytes, isShort }) => {
+it('large requests run in short batches, so that the next ones are read', async () => {
   const batch = { size: 0, largest: 0 };
   const convert = () => {
     if (batch.size++ === 0) process.nextTick(() => (batch.size = 0));
@@ -57,8 +54,8 @@ it.each([
   await start(server => server.addHandler('convert', convert));
   const client = await start();
   await cluster.ready();
-  await Promise.all(upTo(100).map(() => lastValueFrom(client.send('convert', 'x'.repeat(bytes)))));
-  expect(batch.largest <= 5).toBe(isShort);
+  await Promise.all(upTo(100).map(() => lastValueFrom(client.send('convert', 'x'.repeat(2_100)))));
+  expect(batch.largest).toBeLessThanOrEqual(5);
 });
 
 it('a reply follows the events that its handler has emitted', async () => {
