@@ -63,6 +63,9 @@ class Prices {
 
 /** Like an ORM, it runs hooks after the commit. */
 class Database {
+  /** While it says so, a transaction is a savepoint. */
+  queryRunner = { isTransactionActive: false };
+
   async transaction(work, { afterCommit } = {}) {
     await work();
     await afterCommit?.();
@@ -242,6 +245,16 @@ describe("an ORM's transaction", () => {
     const work = emitProgress(rows, intervalMs);
     expect(await costOf(() => writer.db.transaction(work))).toBe((await costOf(nothing)) + early);
     await writer.db.transaction(async () => expect(await costOf(work)).toBe((await costOf(nothing)) + early));
+  });
+
+  it('sends no more of them with a savepoint for each row', async () => {
+    const { db } = writer;
+    async function importRows() {
+      db.queryRunner.isTransactionActive = true;
+      for (let row = 0; row < 20; row++) await db.transaction(emit);
+      db.queryRunner.isTransactionActive = false;
+    }
+    expect(await costOf(() => db.transaction(importRows))).toBe((await costOf(nothing)) + 3);
   });
 
   it('invalidates before each of a few messages, which may follow writes on another connection', async () => {
