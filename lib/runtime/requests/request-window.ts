@@ -56,6 +56,11 @@ export class RequestWindows {
     return wasLimited ? undefined : name.fullName;
   }
 
+  isFull(member: NodeId, query: Query, now: number): boolean {
+    const window = this.windows.get(member + query.handler.fullName);
+    return window !== undefined && now < window.expiresAt && window.room <= 0;
+  }
+
   /** Takes room for a request. If there is none, returns when to try again at the latest. */
   take(member: NodeId, query: Query, now: number): number | undefined {
     const window = this.windows.get(member + query.handler.fullName);

@@ -30,8 +30,8 @@ export class WaitList {
     private readonly readPhase: (now: number) => unknown,
   ) {}
 
-  has(queueId: string): boolean {
-    return this.queues.size > 0 && this.queues.has(queueId);
+  count(queueId: string): number {
+    return this.queues.get(queueId)?.waiters.size ?? 0;
   }
 
   /** @param checkedAt the time at which the caller found that it must wait. The phase may have changed since. */

@@ -92,6 +92,12 @@ export class Candidate {
     return this.expectedMs(floorMs, now, Math.min(1, (this.open + 1) / this.depth));
   }
 
+  /** Like `expectedMs`, but assumes that requests queue at the member, so that its latency has risen with its backlog. */
+  fearedMs(floorMs: number, now: number): number {
+    const depth = 1 + this.open / this.successRate(now);
+    return this.expectedMs(floorMs, now) * Math.max(1, depth / Math.max(1, this.depth));
+  }
+
   /** Returns the number of open requests. */
   begin(now: number): number {
     if (this.open === 0) this.progressAt = now;

@@ -80,6 +80,21 @@ export class Balancer {
     return this.chooseZone(excluded, this.comesLast, now) ?? this.chooseZone(excluded, NONE, now);
   }
 
+  /**
+   * Replaces a chosen member that is full with one that would answer sooner. Without that comparison, a member that is
+   * stuck, fails or never reports that it is full would get all the waiting requests.
+   * @param share how many of those requests each full member would have to answer.
+   */
+  chooseInstead(chosen: Candidate, share: number, excluded: readonly NodeId[], now: number): Candidate | undefined {
+    const floorMs = Math.min(chosen.measuredMs, INITIAL_LATENCY_MS);
+    const waitMs = chosen.hopedMs(floorMs, now) * (1 + share / Math.max(1, chosen.open));
+    const isSkipped: CandidateTest = other => {
+      const otherMs = other.isLocal ? other.fearedMs(floorMs, now) : TOLERANCE * other.fearedMs(this.remoteMs, now);
+      return otherMs > waitMs || (this.comesLast(other, now) && !this.comesLast(chosen, now));
+    };
+    return pick(this.local, excluded, isSkipped, now) ?? pick(this.remote, excluded, isSkipped, now);
+  }
+
   /** The members that do not answer, or do much worse than another one of their zone. */
   *avoided(now: number): Iterable<[NodeId, AvoidedMember['reason']]> {
     const { candidates } = this;

@@ -109,6 +109,19 @@ export class Router {
     return others.length > 0 ? 'unreachable' : 'none';
   }
 
+  /** See `Balancer.chooseInstead()`. */
+  chooseInstead(
+    query: RouteQuery,
+    chosen: Candidate,
+    share: number,
+    excluded: NodeId[],
+    now: number,
+  ): Target | undefined {
+    const { balancer, starting } = this.routeOf(query);
+    const candidate = balancer.chooseInstead(chosen, share, [...excluded, ...starting], now);
+    return candidate && { member: candidate.member, balancer, candidate };
+  }
+
   /** Chooses the member that every node chooses for this key, whatever its load and zone, and even if it is silent. */
   chooseByKey(
     query: RouteQuery,
