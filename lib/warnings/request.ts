@@ -12,10 +12,12 @@ export const REQUEST_WARNINGS: Entries<'REQUEST'> = {
     cause:
       'Requests arrive faster than their handler answers them. Either their queue has kept growing for several ' +
       'seconds, or callers give up before the handler starts. Large requests queue up at the caller, which then logs ' +
-      'this, also if its connection is saturated.',
+      'this, also if its connection is saturated. Or the requests wait behind a burst of events from their caller, and ' +
+      'the message says so.',
     remedy:
       "Pass a `timeoutMs` that is as short as your users' patience, or return the Observable from the route. Give batch " +
-      'work a pattern of its own. Add replicas, or raise the `concurrency` of a handler that waits for I/O.',
+      'work a pattern of its own. Add replicas, or raise the `concurrency` of a handler that waits for I/O. If ' +
+      'events are the cause, set `concurrency` on their handler.',
     see: '../guides/requests.md#overload-and-load-shedding',
   },
   GWYH_REQUEST_PATTERN_SHARED: {

@@ -93,26 +93,99 @@ describe('a reply behind 50 events of its sender', () => {
 });
 
 it.each([
-  { events: 15, passed: 0 },
-  { events: 100, passed: expect.toSatisfy(count => count > 50) },
-])('a reply waits half a second at most for a backlog that is older than its request: %j', async row => {
+  { events: 90, askAfterMs: 100, waitsMs: 1_700, isInOrder: true },
+  { events: 300, askAfterMs: 100, waitsMs: 2_000, isInOrder: false },
+  { events: 300, askAfterMs: 2_500, waitsMs: 0, isInOrder: false },
+])("a reply waits until its sender's earlier events have started, or have waited 2 s: %j", async row => {
   const { cluster, worker, api } = await startPair(project, ({ onRequest }) => onRequest('ask', 0));
   for (const id of upTo(row.events)) void api.emit('row', id);
-  await cluster.pass(100);
-  const passed = worker.send('ask', 0).then(() => row.events - worker.started.length);
-  expect(await cluster.outcome(passed)).toEqual(row.passed);
+  await cluster.pass(row.askAfterMs);
+  const askedAt = cluster.network.now();
+  const observed = () => ({
+    waitsMs: cluster.network.now() - askedAt,
+    isInOrder: worker.started.length === row.events,
+  });
+  expect(await cluster.outcome(worker.send('ask', 0).then(observed))).toEqual({
+    waitsMs: expect.toSatisfy(ms => Math.abs(ms - row.waitsMs) < 350),
+    isInOrder: row.isInOrder,
+  });
 });
 
-it('the rest of a burst stays with its sender, whose requests pass it', async () => {
-  const { cluster, worker, api } = await startPair(each => [each.onEvent('index', 10), each.onRequest('count', 0)]);
-  for (const id of upTo(1_200)) void api.emit('index', `${id} ${'x'.repeat(2_000)}`);
-  const replies = [];
-  for (const id of upTo(30)) {
-    replies.push(api.send('count', id, { timeoutMs: 5_000 }));
-    await cluster.pass(500, 50);
+it('a value of a stream that has outlasted its timeout also waits 2 s at most', async () => {
+  let stream;
+  const { cluster, worker, api } = await startPair(project, ({ node }) =>
+    node.serve('watch', request => {
+      stream = request;
+      request.write(bytes());
+    }),
+  );
+  worker.node.requestStream('watch', bytes(), observe(worker), { timeoutMs: 100 });
+  await cluster.pass(500, 50);
+  for (const id of upTo(300)) void api.emit('row', id);
+  await cluster.pass(100);
+  stream.end();
+  await cluster.pass(7_000, 50);
+  expect(worker.started.indexOf('reply')).toSatisfy(events => events > 90 && events < 130);
+});
+
+describe.each([true, false])('a burst of 6 s, where the sender has made a request before: %s', hasAsked => {
+  async function startBurst() {
+    const pair = await startPair(each => [each.onEvent('index', 10), each.onRequest('count', 0)]);
+    if (hasAsked) await pair.cluster.outcome(pair.api.send('count', 'before'));
+    pair.worker.started.length = 0;
+    for (const _ of upTo(600)) void pair.api.emit('index', 'x'.repeat(2_000));
+    await pair.cluster.pass(2_500, 50);
+    return pair;
   }
-  expect(await cluster.outcome(Promise.all(replies))).toEqual(upTo(30));
-  expect(worker.started.filter(data => typeof data === 'string').map(data => parseInt(data))).toEqual(upTo(1_200));
+
+  it('starts before a later request', async () => {
+    const { cluster, worker, api } = await startBurst();
+    await cluster.outcome(api.send('count', 'count'));
+    expect(worker.started.indexOf('count')).toBe(600);
+  });
+
+  it('is handled although its sender crashes', async () => {
+    const { cluster, worker, api } = await startBurst();
+    api.crash();
+    await cluster.pass(5_000, 50);
+    expect(worker.started).toHaveLength(600);
+  });
+
+  it('is handled by a listener that stops', async () => {
+    const { cluster, worker } = await startBurst();
+    await cluster.outcome(worker.server.drain());
+    await cluster.outcome(worker.server.close());
+    await cluster.outcome(worker.node.close());
+    expect(worker.started).toHaveLength(600);
+  });
+});
+
+describe('requests with a timeout of 1 s beside 4 s of events of their sender', () => {
+  async function askDuringBurst(extras) {
+    const { cluster, worker, api } = await startPair(each => [
+      // Nest makes every handler asynchronous.
+      each.server.addHandler('index', async id => each.computeFor(10)(id), true, extras),
+      each.onRequest('count', 0),
+    ]);
+    for (const id of upTo(400)) void api.emit('index', id);
+    const replies = [];
+    for (const id of upTo(50)) {
+      replies.push(api.send('count', id, { timeoutMs: 1_000 }));
+      await cluster.pass(100, 50);
+    }
+    const warnings = () => worker.warnings.filter(line => line.includes('GWYH_REQUEST_OVERLOADED'));
+    return { replies: await cluster.outcome(Promise.all(replies)), warnings: warnings() };
+  }
+
+  it('time out, and the warning blames the events', async () => {
+    const { replies, warnings } = await askDuringBurst();
+    expect(replies).toContain('GwyhTimeoutError');
+    expect(warnings).toEqual([expect.stringMatching(/"count".*earlier events.*"concurrency" on the handler of those/)]);
+  });
+
+  it("are answered if the events' handler has a concurrency", async () => {
+    expect(await askDuringBurst({ concurrency: 1 })).toEqual({ replies: upTo(50), warnings: [] });
+  });
 });
 
 it('a request follows a loop of awaited emits, although it has to wait for seconds', async () => {
@@ -122,24 +195,6 @@ it('a request follows a loop of awaited emits, although it has to wait for secon
   await cluster.pass(1_500, 50);
   await cluster.outcome(api.send('commit', 'commit'));
   expect(worker.started.indexOf('commit')).toBe(200);
-});
-
-it.each([
-  { caller: 'worker', agoMs: 0, waiting: count => count < 400 },
-  { caller: 'api', agoMs: 55_000, waiting: count => count < 400 },
-  { caller: 'api', agoMs: 61_000, waiting: count => count > 700 },
-  { caller: undefined, agoMs: 0, waiting: count => count > 700 },
-])('a listener takes a whole burst in, unless it has lately exchanged requests with the sender: %j', async row => {
-  const pair = await startPair(
-    each => [each.onEvent('index', 10), each.onRequest('ask-api', 0)],
-    ({ onRequest }) => onRequest('ask-worker', 0),
-  );
-  const { cluster, worker, api } = pair;
-  if (row.caller) await cluster.outcome(pair[row.caller].send(`ask-${row.caller}`, 0));
-  await cluster.pass(row.agoMs, 1_000);
-  for (const _ of upTo(1_200)) void api.emit('index', 'x'.repeat(2_000));
-  await cluster.pass(2_500, 50);
-  expect(worker.server.metrics().eventsWaiting).toSatisfy(row.waiting);
 });
 
 it.each([

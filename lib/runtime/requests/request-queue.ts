@@ -31,6 +31,8 @@ export interface WaitingRequest {
   request: ServedRequest | undefined;
   readonly name: HandlerName;
   readonly since: number;
+  /** When it stopped waiting for its caller's earlier events. */
+  queuedAt?: number;
   /** Rises with each request that waits. */
   readonly number: number;
   /** Its neighbours, once it is in a `RequestQueue`. */
@@ -136,9 +138,9 @@ export class RequestQueue {
     return this.isOverloaded(now) && !isPatient ? this.newest! : oldest;
   }
 
-  /** A caller has given up a request after it had waited this long. */
-  recordGivenUp(waitedMs: number, now: number): void {
-    if (waitedMs < MIN_SHED_WAIT_MS) return;
+  /** A caller has given up a request after it had waited this long. Returns whether that shows an overload. */
+  recordGivenUp(waitedMs: number, now: number): boolean {
+    if (waitedMs < MIN_SHED_WAIT_MS) return false;
     const runsMs = (OVERLOAD_RUNS * (this.durationMs ?? 0)) / Math.max(1, this.running);
     const windowMs = Math.max(OVERLOAD_MS, Math.min(runsMs, waitedMs));
     if (now >= this.overload.until) this.shed = 0;
@@ -148,6 +150,7 @@ export class RequestQueue {
     this.overload.until = Math.max(this.overload.until, now + windowMs);
     if (waitedMs >= this.patience.ms || now >= this.patience.until)
       this.patience = { ms: waitedMs, until: now + windowMs };
+    return true;
   }
 
   /** Whether all slots are held by runs that had begun by then. A stream that has replied may hold one for good. */

@@ -5,7 +5,7 @@ import type { ReadyQueue } from '../handlers/scheduling/handler-scheduler.js';
 import type { HandlerName } from '../messaging/messages.js';
 import type { Registration } from '../routing/directory/own-handlers.js';
 import type { RequestParts } from './call.js';
-import { warnOfOverload } from './queue-growth.js';
+import { warnOfEventBacklog, warnOfOverload } from './queue-growth.js';
 import { RequestQueue, type WaitingRequest } from './request-queue.js';
 import { WindowReports } from './request-window.js';
 import type { ServedRequest } from './served-request.js';
@@ -92,9 +92,11 @@ export class WaitingRequests {
     this.shed++;
     const waitedMs = now - waiting.since;
     this.parts.diagnostics.publish({ subject: 'shed', member: request.from.id, pattern: request.name, waitedMs });
-    queue.recordGivenUp(waitedMs, now);
-    if (queue.isLasting && !queue.mayBeStuck)
-      warnOfOverload(this.parts.settings.logger, patternOf(request), 'shedding');
+    if (!queue.recordGivenUp(waitedMs, now) || !queue.isLasting) return;
+    const { logger } = this.parts.settings;
+    const behindEventsMs = (waiting.queuedAt ?? now) - waiting.since;
+    if (behindEventsMs > waitedMs / 2) warnOfEventBacklog(logger, patternOf(request));
+    else if (!queue.mayBeStuck) warnOfOverload(logger, patternOf(request), 'shedding');
   }
 
   /** Call when a request is over. */
@@ -123,10 +125,12 @@ export class WaitingRequests {
   }
 
   private enqueue(queue: RequestQueue, waiting: WaitingRequest): void {
+    const now = this.parts.scheduler.now();
+    waiting.queuedAt = now;
     queue.push(waiting);
     this.active.add(queue);
     // The request may be given up before the next check.
-    if (queue.length === 1) this.checkSlots(queue, this.parts.scheduler.now());
+    if (queue.length === 1) this.checkSlots(queue, now);
     this.startAll(queue);
   }
 

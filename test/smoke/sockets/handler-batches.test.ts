@@ -58,6 +58,29 @@ it('large requests run in short batches, so that the next ones are read', async 
   expect(batch.largest).toBeLessThanOrEqual(5);
 });
 
+it('events run in short batches while their sender has more, so that its burst is taken in', async () => {
+  const sizes = [];
+  let isInBatch = false;
+  let handled = 0;
+  const index = () => {
+    if (!isInBatch) {
+      sizes.push(0);
+      process.nextTick(() => (isInBatch = false));
+    }
+    isInBatch = true;
+    sizes[sizes.length - 1]++;
+    if (++handled <= 150) compute(3);
+  };
+  await start(server => server.addHandler('index', index, true));
+  const client = await start();
+  await cluster.ready();
+  // A new sender gossips at first.
+  await pause(2_200);
+  for (const _ of upTo(400)) client.emit('index', 'x'.repeat(20_000));
+  await until(() => handled === 400);
+  expect(sizes.filter(size => size <= 5).length).toBeGreaterThan(12);
+});
+
 it('a reply follows the events that its handler has emitted', async () => {
   let projected = 0;
   // Like Nest, which calls the method after its guards and pipes.

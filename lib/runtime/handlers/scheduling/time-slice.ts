@@ -15,7 +15,10 @@ const WATCH_AFTER_MS = 10;
  */
 const BATCH_MS = 100;
 
-/** It also ends after so many handlers, in case they have become slow. Fewer would cost quick handlers their speed. */
+/** Each pause reads only one congestion window, so batches are shorter while input is more urgent than writes, ms. */
+const SHORT_BATCH_MS = 10;
+
+/** A batch also ends after so many handlers, in case they have become slow. Fewer would cost quick handlers their speed. */
 const MAX_BATCH = 16;
 
 /** The first handler after a pause of this many ms is a batch of its own, because a burst may differ from the last. */
@@ -69,6 +72,8 @@ export class TimeSlice {
   /** Running totals, ms: what the started handlers were expected to take, and what the slow ones took. */
   expectedMs = 0;
   slowMs = 0;
+  /** Set when a sender has more of a burst to transmit, which would be lost in its crash. Holds for one slice. */
+  expectsBurst = false;
   private readonly batch: HandlerCost[] = [];
   private batchExpectedMs = 0;
   private batchStartedAt = 0;
@@ -94,9 +99,10 @@ export class TimeSlice {
     processTotals.set(clock, this.processTotal);
   }
 
-  /** Call right before a handler. @param batchMs a shorter limit for the batch, if input is more urgent than writes. */
-  beforeHandler(cost: HandlerCost, batchMs = BATCH_MS): void {
+  /** Call right before a handler. */
+  beforeHandler(cost: HandlerCost, isInputUrgent = false): void {
     if (this.batch.length === 0) {
+      const batchMs = isInputUrgent || this.expectsBurst ? SHORT_BATCH_MS : BATCH_MS;
       this.batchStartedAt = this.clock.now();
       const isAfterPause = this.batchStartedAt - this.activeAt >= PAUSE_MS;
       this.batchLimitMs = this.expectedMs + (isAfterPause ? 0 : batchMs);
@@ -134,6 +140,7 @@ export class TimeSlice {
     if (this.usedMs >= WATCH_AFTER_MS && !this.isAwaitingTurn) this.awaitTurn();
     if (this.state === 'yielding') return;
     this.state = this.usedMs < this.sliceMs ? 'open' : 'yielding';
+    if (this.state === 'yielding') this.expectsBurst = false;
     this.yieldedAt = now;
     this.turnsYielded = 0;
     this.processTotalAtYield = this.processTotal.ms;

@@ -139,3 +139,11 @@ it.each([
   }
   expect(counts).toEqual(starts);
 });
+
+it('batches are short for one slice after a sender has announced more of a burst', () => {
+  deliver(30, new HandlerCost(), 10);
+  react();
+  scheduler.slice.expectsBurst = true;
+  const startedAfterPause = () => (turn(), turn(), started.length);
+  expect([started.length, startedAfterPause(), startedAfterPause()]).toEqual([11, 14, 24]);
+});
