@@ -30,5 +30,7 @@ for (const version of values.nest.map(name => ENDS[name] ?? name)) {
   console.log(`Nest ${version}`);
   // Nest 11 needs another NATS driver than the installed one.
   const variables = /^\D*11\./.test(version) ? {} : WITH_NATS;
-  await withNest(version, ['lib', 'test', 'tsconfig.json'], copy => vitest(process.execPath, copy, variables));
+  await withNest(version, ['lib', 'dist/lib', 'test', 'tsconfig.json'], copy =>
+    vitest(process.execPath, copy, variables),
+  );
 }
