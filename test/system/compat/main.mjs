@@ -65,6 +65,13 @@ const SCENARIOS = [
     options: { requests: true },
     isSlow: release !== ALL.at(-1),
   })),
+  {
+    name: 'rolling upgrade and rollback, with bursts of events and jobs',
+    releases: ALL.slice(-1),
+    run: (cluster, releases) => rollingUpgrade(cluster, releases, { isRolledBack: true }),
+    options: { requests: true },
+    isSlow: true,
+  },
   { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade, isSlow: true },
   {
     name: 'hubs and restricted events',

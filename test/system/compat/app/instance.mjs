@@ -14,10 +14,13 @@ const TRAFFIC_INTERVAL_MS = 20;
 /** An object, so that all versions must normalise patterns alike. */
 const PAYLOAD_PATTERN = { topic: 'payload', revision: 1 };
 
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(4));
+
 function createController(patterns, extras) {
   class EventsController {
     handle(data, context) {
       const headers = context.getHeaders();
+      if (data?.blockMs) Atomics.wait(NEVER_NOTIFIED, 0, 0, data.blockMs);
       const event = { id: headers.id ?? data.id, data, headers };
       process.send({ event: { ...event, origin: context.getOrigin().id, receivedFrom: context.getReceivedFrom() } });
     }
@@ -110,6 +113,11 @@ const COMMANDS = {
   async emitTo(pattern, id) {
     const data = { id, body: trafficData(id) };
     await (pattern === 'chat' ? gateway.chat(data) : lastValueFrom(client.emit(pattern, data)));
+  },
+
+  /** Emits without waiting. Each handler blocks its event loop. */
+  emitBurst(pattern, ids, blockMs) {
+    for (const id of ids) client.emit(pattern, { id, blockMs, body: 'x'.repeat(2_000) });
   },
 
   /** Resolves to the reasons for which the service has not confirmed the event. Expected failures stay out of `metrics`. */
