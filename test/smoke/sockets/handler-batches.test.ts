@@ -58,7 +58,7 @@ it('large requests run in short batches, so that the next ones are read', async 
   expect(batch.largest).toBeLessThanOrEqual(5);
 });
 
-it('events run in short batches while their sender has more, so that its burst is taken in', async () => {
+it('events run in short batches while their burst is arriving', async () => {
   const sizes = [];
   let isInBatch = false;
   let handled = 0;
@@ -74,8 +74,7 @@ it('events run in short batches while their sender has more, so that its burst i
   await start(server => server.addHandler('index', index, true));
   const client = await start();
   await cluster.ready();
-  // A new sender gossips at first.
-  await pause(2_200);
+  await pause(100);
   for (const _ of upTo(400)) client.emit('index', 'x'.repeat(20_000));
   await until(() => handled === 400);
   expect(sizes.filter(size => size <= 5).length).toBeGreaterThan(12);

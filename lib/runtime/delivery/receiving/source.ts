@@ -33,9 +33,7 @@ const FAILED_TICKS = 3_000 / TICK_MS;
 /** The same if the emitter only may be holding events back. If it is cut off, it may return with them. */
 const OPEN_TICKS = 25_000 / TICK_MS;
 
-export type SourceParts = Pick<DeliveryParts, 'directory' | 'handlerScheduler' | 'interest' | 'leftBehind'> &
-  InboxParts &
-  ReportsParts;
+export type SourceParts = Pick<DeliveryParts, 'directory' | 'interest' | 'leftBehind'> & InboxParts & ReportsParts;
 
 export interface SourceHost {
   readonly parts: SourceParts;
@@ -140,7 +138,6 @@ export class Source {
     switch (this.continuityOf(message, epoch)) {
       case 'next':
         inbox.isOpen = (flags & Flag.more) !== 0;
-        if (inbox.isOpen && !isPoll) this.host.parts.handlerScheduler.slice.expectsBurst = true;
         if (last > inbox.received || isPoll) inbox.addBatch(message, arrival, now);
         if (isPoll) reports.watchHandlers();
         if (flags & Flag.report) reports.answer();

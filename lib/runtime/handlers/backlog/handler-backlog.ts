@@ -177,7 +177,8 @@ export class HandlerBacklog {
   }
 
   private takePlace(event: WaitingEvent): void {
-    const place = { start: () => this.leaveLoop(event), since: event.since, handlers: event.target };
+    const bytes = event.bytes - ENTRY_BYTES;
+    const place = { start: () => this.leaveLoop(event), since: event.since, bytes, handlers: event.target };
     this.host.scheduler.waitInOrder(event.origin.id, place, this.lane);
   }
 

@@ -72,7 +72,7 @@ export class TimeSlice {
   /** Running totals, ms: what the started handlers were expected to take, and what the slow ones took. */
   expectedMs = 0;
   slowMs = 0;
-  /** Set when a sender has more of a burst to transmit, which would be lost in its crash. Holds for one slice. */
+  /** Set while a burst is arriving, whose rest would be lost in its sender's crash. Holds for one slice. */
   expectsBurst = false;
   private readonly batch: HandlerCost[] = [];
   private batchExpectedMs = 0;

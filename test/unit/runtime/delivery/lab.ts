@@ -320,7 +320,7 @@ export class Lab extends Clock {
       backpressure: { add: (_since, _now, describe) => this.waits.push(describe()) },
       handlerLoad: (_origin, lane = '') =>
         lane === '' ? this.load && { waiting: 0, utilization: 0, room: Infinity, ...this.load } : undefined,
-      handlerScheduler: { whenCaughtUp() {}, slice: {} },
+      handlerScheduler: { whenCaughtUp() {} },
       messageLost: loss => this.losses.push(loss),
       onLoss: loss => this.losses.push(loss),
       isOrdered: () => this.isOrdered,

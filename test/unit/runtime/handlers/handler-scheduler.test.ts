@@ -140,10 +140,19 @@ it.each([
   expect(counts).toEqual(starts);
 });
 
-it('batches are short for one slice after a sender has announced more of a burst', () => {
+it.each([
+  { bytes: 40_000, behindMs: 300, batch: 3 },
+  { bytes: 30_000, behindMs: 300, batch: 10 },
+  { bytes: 40_000, behindMs: 0, batch: 10 },
+])('a slice is short only after a sender that is behind has added many bytes: %j', ({ bytes, behindMs, batch }) => {
   deliver(30, new HandlerCost(), 10);
   react();
-  scheduler.slice.expectsBurst = true;
-  const startedAfterPause = () => (turn(), turn(), started.length);
-  expect([started.length, startedAfterPause(), startedAfterPause()]).toEqual([11, 14, 24]);
+  scheduler.waitInOrder('a', { start() {}, since: now + behindMs, bytes });
+  const countNextSlice = () => {
+    const before = started.length;
+    turn();
+    turn();
+    return started.length - before;
+  };
+  expect([countNextSlice(), countNextSlice()]).toEqual([batch, Math.min(10, 19 - batch)]);
 });
