@@ -69,14 +69,14 @@ it('events run in short batches while their burst is arriving', async () => {
     }
     isInBatch = true;
     sizes[sizes.length - 1]++;
-    if (++handled <= 150) compute(3);
+    if (++handled <= 250) compute(4);
   };
   await start(server => server.addHandler('index', index, true));
   const client = await start();
   await cluster.ready();
   await pause(100);
-  for (const _ of upTo(400)) client.emit('index', 'x'.repeat(20_000));
-  await until(() => handled === 400);
+  for (const _ of upTo(3_000)) client.emit('index', 'x'.repeat(1_000));
+  await until(() => handled === 3_000);
   expect(sizes.filter(size => size <= 5).length).toBeGreaterThan(12);
 });
 

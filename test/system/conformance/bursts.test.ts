@@ -14,7 +14,10 @@ const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(4));
 const INTERRUPT_AT = 200;
 const QUICK_FROM = 250;
 
-async function startBurst(name, count, interrupt) {
+/** A sender gossips its events at first, and sends them directly after this long, ms. */
+const SETTLED_MS = 2_500;
+
+async function startBurst(name, burst, interrupt) {
   const handled = [];
   let sender;
 
@@ -35,7 +38,7 @@ async function startBurst(name, count, interrupt) {
   const module = { module: class Listener {}, controllers: [Products] };
   const { app, client } = await TRANSPORTS[name].start(module, onTestFinished);
   onTestFinished(() => app.close());
-  const settings = JSON.stringify({ transport: client.transport, options: client.options, count });
+  const settings = JSON.stringify({ transport: client.transport, options: client.options, ...burst });
   sender = fork(new URL('burst-sender.mjs', import.meta.url), [settings], { execArgv: [] });
   onTestFinished(() => void sender.kill('SIGKILL'));
   return { sender, handled };
@@ -43,14 +46,17 @@ async function startBurst(name, count, interrupt) {
 
 describe.each(NAMES.filter(name => name !== 'GwyhServer'))('a burst on %s', name => {
   it("starts before its sender's next request", async () => {
-    const { sender } = await startBurst(name, 600, child => child.send('count'));
+    const { sender } = await startBurst(name, { count: 600, delayMs: SETTLED_MS }, child => child.send('count'));
     const [seen] = await once(sender, 'message');
     expect(seen).toBe(600);
   });
 
-  it('is handled in order although its sender is killed', async () => {
-    const { handled } = await startBurst(name, 3_000, child => child.kill('SIGKILL'));
-    await expect.poll(() => handled.length, { timeout: 20_000 }).toBe(3_000);
-    expect(handled).toEqual([...handled.keys()]);
-  });
+  it.each([0, SETTLED_MS])(
+    'is handled in order although its sender is killed, if it began after %i ms',
+    async delayMs => {
+      const { handled } = await startBurst(name, { count: 3_000, delayMs }, child => child.kill('SIGKILL'));
+      await expect.poll(() => handled.length, { timeout: 20_000 }).toBe(3_000);
+      expect(handled).toEqual([...handled.keys()]);
+    },
+  );
 });
