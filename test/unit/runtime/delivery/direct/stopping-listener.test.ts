@@ -46,7 +46,7 @@ async function stopDuringBurst({ hasRequests }) {
   await cluster.pass(2_000, 50);
   const lost = 1_200 - worker.started.filter(data => typeof data === 'string').length;
   expect(lost).toBeGreaterThan(100);
-  return { cluster, worker, api, lost };
+  return { cluster, worker, lost };
 }
 
 describe('a listener that stops', () => {
@@ -67,19 +67,11 @@ describe('a listener that stops', () => {
     expect(discards(cluster)).toEqual([expect.stringMatching(`"billing" .* with ${lost} events outstanding`)]);
   });
 
-  it('counts and logs what it drops of a burst that it has taken in', async () => {
-    const { cluster, worker, lost } = await stopDuringBurst({ hasRequests: false });
+  it.each([false, true])('counts and logs what it drops of a burst, after a request: %s', async hasRequests => {
+    const { cluster, worker, lost } = await stopDuringBurst({ hasRequests });
     expect(worker.server.metrics().eventsDropped).toBe(lost);
     expect(worker.warnings).toContainEqual(expect.stringContaining(`Dropped ${lost} events`));
     expect(discards(cluster)).toEqual([]);
-  });
-
-  it('loses the rest of a burst that its computing handlers have left with the sender, which counts it', async () => {
-    const { cluster, api, lost } = await stopDuringBurst({ hasRequests: true });
-    // The last events that it has taken in may be unconfirmed.
-    const counted = api.node.metrics().broadcastsUndelivered;
-    expect(counted - lost).toSatisfy(extra => extra >= 0 && extra < 32);
-    expect(discards(cluster)).toEqual([expect.stringContaining(`${counted} events outstanding`)]);
   });
 
   it('draws no warning if it keeps up with steady events', async () => {
