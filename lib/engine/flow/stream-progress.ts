@@ -99,17 +99,17 @@ export class StreamProgress {
   }
 
   report(): Omit<Progress, 'hops' | 'origin' | 'listener' | 'isSampled'> {
-    const { waiting, waitingSegments, room } = this.load;
+    const { waiting, waitingSegments, room, isFull } = this.load;
     return {
       settled: this.settled,
       arrived: this.arrived,
       limit: Infinity,
-      eventLimit: room < 0 ? 0 : this.arrived + room * (waiting > 0 ? waitingSegments / waiting : 1),
+      eventLimit: isFull ? 0 : this.arrived + room * (waiting > 0 ? waitingSegments / waiting : 1),
       busyMs: this.total.busyMs,
       done: this.total.done,
       isHandling: waiting > 0 || this.handled.done > this.link.done / 2,
       isBusy: areHandlersBusy(this.load),
-      handlers: room < Infinity ? [waiting, Math.max(0, room)] : undefined,
+      handlers: room < Infinity ? [waiting, room] : undefined,
     };
   }
 

@@ -50,7 +50,7 @@ export interface Progress {
   readonly isHandling: boolean;
   /** Whether its handlers are still working through earlier events. */
   readonly isBusy: boolean;
-  /** As in `HandlerLoad`, without the sign of `room`. Absent if handlers set no limit, and before release 0.5.0. */
+  /** As in `HandlerLoad`. Absent if handlers set no limit, and before release 0.5.0. */
   readonly handlers: readonly [waiting: number, room: number] | undefined;
 }
 

@@ -13,6 +13,13 @@ const REPORT_LIFETIME_MS = 2_000;
 
 const MAX_WINDOWS = 4_096;
 
+/** A window is reported as the refusal of a request that no caller makes, which earlier releases ignore. */
+const REPORT = { kind: Kind.busy, id: 0 };
+
+export function isWindowReport(kind: number, id: number): boolean {
+  return kind === REPORT.kind && id === REPORT.id;
+}
+
 /** The replica's side. Reports the room that is left, from when a caller has filled the window until nothing waits. */
 export class WindowReports {
   private readonly waiting = new Map<string, { requests: number; bytes: number; isLimited: boolean }>();
@@ -31,7 +38,7 @@ export class WindowReports {
     if (!wasLimited && !waiting.isLimited) return;
     const room = Buffer.alloc(4);
     room.writeUInt32BE(Math.max(0, WINDOW_BYTES - waiting.bytes));
-    this.messenger.send(caller, Kind.busy, 0, encodeRequest(name, waiting.isLimited ? room : NO_BYTES));
+    this.messenger.send(caller, REPORT.kind, REPORT.id, encodeRequest(name, waiting.isLimited ? room : NO_BYTES));
   }
 }
 

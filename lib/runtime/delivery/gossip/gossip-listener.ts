@@ -54,10 +54,6 @@ export class GossipListener extends PacedListener {
     return { events: events - totals.events, bytes: bytes - totals.bytes, newestBytes, confirmed };
   }
 
-  get areHandlersFull(): boolean {
-    return this.room < 0;
-  }
-
   get isOverflowing(): boolean {
     return this.head >= this.limit;
   }
@@ -138,6 +134,7 @@ export class GossipListener extends PacedListener {
     if (eventLimit === Infinity) return { isBusy };
     const segments = Math.ceil((this.ledger.newestBytes + 1) / TYPICAL_SEGMENT_BYTES);
     const [waiting, room] = handlers ?? [ASSUMED_WAITING, Math.floor((eventLimit - arrived) / segments)];
-    return { waiting, room: eventLimit === 0 ? -1 : room, isBusy: isBusy || handlers === undefined };
+    const isFull = eventLimit === 0 || room < 0;
+    return { waiting, room: isFull ? 0 : room, isFull, isBusy: isBusy || handlers === undefined };
   }
 }

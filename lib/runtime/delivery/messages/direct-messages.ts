@@ -149,11 +149,9 @@ export interface Progress extends HandlerReport {
   readonly baseline?: number | undefined;
 }
 
-/** On the wire, `request` is called "wish". */
-export function encodeProgress(progress: Progress): Uint8Array {
-  const { request } = progress;
-  const fields = request === undefined ? progress : { ...progress, request: undefined, wish: request };
-  return Buffer.from(JSON.stringify(fields));
+/** On the wire, `request` is called "wish", and a negative `room` stands for `isFull`. */
+export function encodeProgress({ request, isFull, ...fields }: Progress): Uint8Array {
+  return Buffer.from(JSON.stringify({ ...fields, room: isFull ? -1 : fields.room, wish: request }));
 }
 
 /** Undefined if malformed. */
@@ -164,6 +162,7 @@ export function decodeProgress(body: Uint8Array): Progress | undefined {
   const isValid = typeof lane === 'string' && isSequence(last) && numbers.every(Number.isFinite);
   if (!isValid) return undefined;
   fields.request = fields.wish;
+  if ((room as number) < 0) Object.assign(fields, { room: 0, isFull: true });
   return fields as unknown as Progress;
 }
 

@@ -3,14 +3,14 @@ import { isStrings } from '../../routing/directory/interest.js';
 import { type Position, Topic } from '../log/topic.js';
 import { isSequence, parseObject } from './direct-messages.js';
 
-/** Of the topics in one message, so that it fits any member's limit. */
+/** The topics of one message take at most this many bytes, so that it fits any member's limit. */
 export const MAX_ORDERING_KEY_BYTES = 32_768;
 
 /** A list of so many positions is short. With ids of usual length, it fits one datagram. */
 const SHORT_POSITIONS = 8;
 
-/** As a fence's `late`: the emitter forewarns of the events at the positions. */
-export const FOREWARNING = 0;
+/** On the wire, a forewarning has a sequence that no event has. */
+const FOREWARNING = 0;
 
 interface LanePositions {
   /** The emitter. */
@@ -35,8 +35,8 @@ export interface Fence extends LanePositions {
   readonly type: 'fence';
   /** How many events of the lane were sent directly. */
   readonly offset: number;
-  /** In a warning, the lane's last sequence. Otherwise `FOREWARNING`, or undefined. */
-  readonly late?: number | undefined;
+  /** In a warning, the lane's last sequence. A forewarning says that the events at the positions may become late. */
+  readonly late?: number | 'forewarning' | undefined;
   /**
    * In a warning, the events that are overdue now. Those at `positions` are overdue after `WARNING_INTERVAL_MS`. Release
    * 0.9.0 does not know this field, and treats `positions` as overdue now.
@@ -61,7 +61,7 @@ export interface Referral extends LanePositions {
   readonly type: 'referral';
   /** The members that have the farewell. */
   readonly keepers: readonly NodeId[];
-  /** Of the members that have lately joined, returned or changed their interest, those that the emitter knows. */
+  /** The members that have lately joined, returned or changed their interest, as far as the emitter knows them. */
   readonly settled: readonly string[];
   /** The listeners that are down and lack events, each as `shortIdOf()` gives it. */
   readonly owed: readonly string[];
@@ -114,15 +114,14 @@ export function settledIdOf(member: NodeId, epoch: number): string {
 /** The wire has no type. An optional field tells the messages apart. */
 export function encodePositions(message: PositionsMessage, now: number): Uint8Array {
   const positions = fitPositions(message.positions);
-  const overdue = message.type === 'fence' ? message.overdue : undefined;
-  const nextOverdue = message.type === 'fence' ? message.nextOverdue : undefined;
+  const { offset, late, overdue, nextOverdue }: Partial<Fence> = message.type === 'fence' ? message : {};
   const fields = {
     origin: message.origin,
     lane: message.lane,
     positions: writePositions(positions, now),
     greeting: message.type === 'greeting' ? [message.knownEpoch, message.sentAt, message.after] : undefined,
-    offset: message.type === 'fence' ? message.offset : undefined,
-    late: message.type === 'fence' ? message.late : undefined,
+    offset,
+    late: late === 'forewarning' ? FOREWARNING : late,
     overdue: overdue && writePositions(fitPositions(overdue), now, positions),
     nextOverdue: nextOverdue && writePositions(fitPositions(nextOverdue), now),
     settled: 'settled' in message ? message.settled : undefined,
@@ -138,24 +137,11 @@ export function encodePositions(message: PositionsMessage, now: number): Uint8Ar
 /** Undefined if malformed. Only the emitter itself can send a greeting, a fence, a farewell or a referral. */
 export function decodePositions(from: NodeId, body: Uint8Array, now: number): PositionsMessage | undefined {
   const fields = parseObject(body);
-  const {
-    origin,
-    lane,
-    positions: entries,
-    greeting,
-    offset,
-    late,
-    settled,
-    keepers,
-    owed = [],
-    lacks,
-    asked,
-    joined,
-  } = fields;
+  const { origin, lane, greeting, offset, late, settled, keepers, owed = [], lacks, asked, joined } = fields;
   if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
   if (offset !== undefined && !isSequence(offset)) return undefined;
   if (late !== undefined && !isSequence(late)) return undefined;
-  const positions = readPositions(entries, now);
+  const positions = readPositions(fields.positions, now);
   if (positions === undefined) return undefined;
   if (isSequence(lacks)) return { type: 'repairRequest', origin, lane, positions, received: lacks };
   if (typeof asked === 'number') return { type: 'joinQuery', origin, lane, positions, sentAt: asked };
@@ -164,7 +150,8 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
   if (offset !== undefined) {
     const overdue = readPositions(fields.overdue, now, positions);
     const nextOverdue = readPositions(fields.nextOverdue, now);
-    return { type: 'fence', origin, lane, positions, offset, late, overdue, nextOverdue };
+    const warning = { late: late === FOREWARNING ? ('forewarning' as const) : late, overdue, nextOverdue };
+    return { type: 'fence', origin, lane, positions, offset, ...warning };
   }
   if (isStrings(settled) && isStrings(keepers) && isStrings(owed))
     return { type: 'referral', origin, lane, positions, settled, owed, keepers };

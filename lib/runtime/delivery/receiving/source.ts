@@ -9,7 +9,6 @@ import {
   encodePositions,
   type Farewell,
   type Fence,
-  FOREWARNING,
   type Greeting,
   settledIdOf,
   type Summary,
@@ -180,10 +179,10 @@ export class Source {
     const { inbox } = this;
     const followsGossip = inbox.firstGossiped !== undefined && this.host.parts.isOrdered(inbox.lane);
     const expected = this.readPositions(nextOverdue ?? positions, followsGossip);
-    if (late === undefined || late === FOREWARNING) {
+    if (late === undefined || late === 'forewarning') {
       this.beginWait(expected);
       inbox.setFence(offset, expected);
-      if (late === FOREWARNING) this.lateWatch.forewarn(expected);
+      if (late === 'forewarning') this.lateWatch.forewarn(expected);
     } else {
       // Expecting overdue events would make this node ask for them, over a link that is full already.
       this.lateWatch.receiveGossiped(this.readPositions(overdue, followsGossip), expected, late);
