@@ -1,0 +1,385 @@
+import 'reflect-metadata';
+import { of } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { GwyhCache } from '../../lib/cache/index.js';
+import { GwyhClientProxy, GwyhServer } from '../../lib/index.js';
+import { pressCtrlC, runCommand } from '../support/nodes/command-line.js';
+import { KEYS, NodeCluster } from '../support/nodes/node-cluster.js';
+
+const OTHER_KEY = `hex:${'3f'.repeat(32)}`;
+
+/** Two replicas of `shop` with a cache each, at 10.0.0.1 and 10.0.0.2, and `billing` at 10.0.0.3. */
+async function startShop({ billing: billingOptions = {}, cache: cacheOptions = {} } = {}) {
+  const cluster = new NodeCluster();
+  async function start(options, setUp) {
+    const instance = cluster.createInstance(options);
+    const shared = { logger: instance.logger, requests: true };
+    const server = new GwyhServer(instance.node, shared);
+    Object.assign(instance, { client: new GwyhClientProxy(instance.node, shared), handled: [] });
+    setUp(server, instance);
+    await new Promise(resolve => server.listen(resolve));
+    return instance;
+  }
+  const shops = [];
+  for (const zone of ['east', 'west']) {
+    const shop = await start({ service: 'shop', zone, tags: { side: zone } }, (server, instance) => {
+      instance.cache = new GwyhCache(instance.node, { logger: instance.logger, ...cacheOptions });
+      server.addHandler('price.changed', (data, context) => instance.handled.push([data, context.getHeaders()]), true);
+      server.addHandler('zone', async () => zone);
+    });
+    shops.push(shop);
+  }
+  const billing = await start({ service: 'billing', zone: 'east', ...billingOptions }, (server, { handled }) => {
+    server.addHandler('invoice.due', data => handled.push(data), true, { queue: 'invoices' });
+    server.addHandler('{"cmd":"count"}', async to => of(...Array.from({ length: to }, (_, i) => i + 1)));
+    server.addHandler('charge', () => Promise.reject(new Error('Declined.')));
+    server.addHandler('refund', () => Promise.reject(new Error('Too late.')), true, { queue: 'invoices' });
+  });
+  await cluster.converge();
+  return { cluster, shops, billing, run: (command, options) => runCommand(cluster, command, options) };
+}
+
+const cellsOf = line => line.split(/ {2,}/);
+
+/** The rows of the table whose head has this column, by the titles of their columns. */
+function tableWith(column: string, lines: string[]) {
+  const start = lines.findIndex(line => cellsOf(line).includes(column));
+  const [head = '', ...rows] = lines.slice(start, [...lines, ''].indexOf('', start));
+  const titles = [...head.matchAll(/\S+( \S+)*/g)];
+  return rows.map(row =>
+    Object.fromEntries(titles.map((title, i) => [title[0], row.slice(title.index, titles[i + 1]?.index).trim()])),
+  );
+}
+
+const succeeded = (...stdout) => ({ code: 0, stdout, stderr: [] });
+const failed = (code, text) => ({ code, stdout: [], stderr: [expect.stringContaining(text)] });
+
+it('keygen prints a new key, with which a cluster forms', async () => {
+  const cluster = new NodeCluster();
+  const [plain] = (await runCommand(cluster, 'keygen')).stdout;
+  const { key } = JSON.parse((await runCommand(cluster, 'keygen --json')).stdout[0]);
+  expect([plain, key]).toEqual(Array(2).fill(expect.stringMatching(/^hex:[0-9a-f]{64}$/)));
+  expect(key).not.toBe(plain);
+  await cluster.add([{ keys: [key] }, { keys: [key] }]);
+  expect(cluster.isWhole).toBe(true);
+});
+
+it.each([
+  ['members --timeout 5', 'Use a duration with a unit'],
+  ['watch --count 0', 'Use a whole number from 1'],
+  ['emit a {b}', 'Use JSON'],
+  ['emit a 1 --header b', 'Use name=value'],
+  ['cache find', 'Name either a key'],
+  ['cache find a --tag b', 'Name either a key'],
+  ['cache invalidate --tag a --tag b', 'Give this option once'],
+])('"%s" is a usage error', async (command, text) => {
+  expect(await runCommand(new NodeCluster(), command)).toEqual(failed(2, text));
+});
+
+describe('members', () => {
+  it('lists the instances by service, marks one that is silent, and draws no warning in the cluster', async () => {
+    const { cluster, run, shops, billing } = await startShop();
+    const { code, stdout } = await run('members');
+    expect(code).toBe(0);
+    expect(tableWith('ZONE', stdout)).toMatchObject([
+      { ID: billing.node.id.slice(0, 8), SERVICE: 'billing', ADDRESS: '10.0.0.3:6969', STATE: 'up', TAGS: '' },
+      { SERVICE: 'shop', HOST: '10.0.0.1', ZONE: 'east', TAGS: 'side=east', MISSED: '0', PID: String(process.pid) },
+      { SERVICE: 'shop', HOST: '10.0.0.2', ZONE: 'west', TAGS: 'side=west', UPTIME: expect.stringMatching(/^\ds$/) },
+    ]);
+    await cluster.pass(500);
+    expect(cluster.isWhole).toBe(true);
+    expect(cluster.complaints).toEqual([]);
+
+    shops[1].stall();
+    const rows = JSON.parse((await run('members --json --timeout 1s')).stdout[0]);
+    expect(rows.map(({ answer }) => answer)).toEqual(['ok', 'ok', 'unreachable']);
+    expect(rows[0].handlers).toContainEqual({ kind: 'event', pattern: 'invoice.due', queue: 'invoices' });
+  });
+
+  it('exits with 3 if it cannot join, and with --json prints the error as JSON too', async () => {
+    const { run } = await startShop();
+    const result = await run('members --json --timeout 1s', { env: { GWYH_KEYS: OTHER_KEY } });
+    expect(result).toMatchObject({ code: 3, stderr: [expect.stringContaining('Cannot join the cluster')] });
+    expect(JSON.parse(result.stdout[0]).error.message).toContain('within 1000 ms');
+  });
+});
+
+describe('keys', () => {
+  it('counts who holds and uses each key, and fails while a member is silent', async () => {
+    const { run, billing } = await startShop({ billing: { keys: [...KEYS, OTHER_KEY] } });
+    const { code, stdout } = await run('keys');
+    const [used, added] = tableWith('HOLDS', stdout)[0].HOLDS.split(' ');
+    expect(code).toBe(0);
+    expect(stdout.slice(-2)).toEqual([`${used}: held by 3 of 3, used by 3`, `${added}: held by 1 of 3, used by 0`]);
+    billing.stall();
+    expect(await run('keys --timeout 1s')).toMatchObject({
+      code: 1,
+      stdout: expect.arrayContaining([expect.stringMatching(/10\.0\.0\.3:6969 +- +no answer$/)]),
+      stderr: [expect.stringContaining('did not report their keys')],
+    });
+  });
+
+  it('fails, as doctor does, if a member uses a key that the others lack', async () => {
+    const { cluster, run, billing } = await startShop();
+    await cluster.outcome(billing.node.rotateKeys([OTHER_KEY, ...KEYS]));
+    const env = { GWYH_KEYS: `${KEYS[0]},${OTHER_KEY}` };
+    expect(await run('keys', { env })).toMatchObject({
+      code: 1,
+      stderr: [expect.stringContaining('not every member holds')],
+    });
+    expect((await run('doctor', { env })).stdout).toContainEqual(expect.stringMatching(/^FAIL +keys .* missing on/));
+  });
+});
+
+describe('services', () => {
+  it('shows the rates, the queues and the last error of a failing handler', async () => {
+    const { cluster, run, shops } = await startShop();
+    const { network } = cluster;
+    for (let i = 0; i < 100; i++) {
+      network.schedule(network.now() + 100 * i, () => {
+        shops[0].client.emit('invoice.due', i);
+        if (i % 2 === 0) shops[0].client.send('charge', i).subscribe({ error() {} });
+      });
+    }
+    const { code, stdout } = await run('services --window 3s');
+    expect(code).toBe(0);
+    const [billing, shop] = tableWith('HEALTHY', stdout);
+    expect(billing).toMatchObject({ SERVICE: 'billing', 'IN/S': '15', ERRORS: '33%' });
+    expect(shop).toMatchObject({ SERVICE: 'shop', HEALTHY: '2/2', 'IN/S': '0', 'OUT/S': '15' });
+    expect(tableWith('BACKLOG', stdout)).toEqual(
+      expect.arrayContaining(
+        [
+          { SERVICE: 'billing', PATTERN: 'handles invoice.due', QUEUE: 'invoices', 'PER S': '10', ERRORS: '0%' },
+          { SERVICE: 'billing', PATTERN: 'serves  charge', QUEUE: '-', 'PER S': '5', ERRORS: '100%' },
+          { SERVICE: 'shop', PATTERN: 'emits   invoice.due', 'PER S': '10' },
+        ].map(row => expect.objectContaining(row)),
+      ),
+    );
+    expect(tableWith('LAST ERROR', stdout)[0]).toMatchObject({ REPLICA: '10.0.0.3', 'LAST ERROR': 'Error: Declined.' });
+  });
+
+  it('counts a replica that falls silent during the window as unhealthy', async () => {
+    const { cluster, run, shops } = await startShop();
+    cluster.network.schedule(cluster.network.now() + 2_000, () => shops[1].stall());
+    const { stdout } = await run('services --json --window 3s --timeout 1s');
+    expect(JSON.parse(stdout[0]).services).toMatchObject([
+      { name: 'shop', healthy: 1, replicas: { length: 2 } },
+      { name: 'billing', healthy: 1 },
+    ]);
+  });
+});
+
+describe('watch', () => {
+  it.each([
+    ['price.*', '  east  price.changed  {"id":7}'],
+    ['{"about":"tax"}', '  east  {"about":"tax"}  19'],
+  ])('prints only the events that match %s, up to --count', async (pattern, ending) => {
+    const { run, billing } = await startShop();
+    function meanwhile() {
+      billing.client.emit('stock.changed', 1);
+      billing.client.emit({ about: 'fees' }, 2);
+      for (const id of [7, 8]) billing.client.emit('price.changed', { id });
+      for (const rate of [19, 20]) billing.client.emit({ about: 'tax' }, rate);
+    }
+    const { code, stdout } = await run(['watch', pattern, '--count', '1'], { meanwhile });
+    expect(code).toBe(0);
+    expect(stdout.map(line => line.replace(/^\S+Z {2}/, ''))).toEqual([billing.node.id.slice(0, 8) + ending]);
+  });
+
+  it('prints the bytes that a node without Nest sends to its --zone', async () => {
+    const { run, billing } = await startShop();
+    const meanwhile = () => void billing.node.broadcast(Uint8Array.of(1, 2), { zones: ['west'] });
+    const { stdout } = await run('watch --json --zone west --count 1', { meanwhile });
+    expect(JSON.parse(stdout[0])).toMatchObject({ origin: { id: billing.node.id }, data: 'base64:AQI=' });
+  });
+});
+
+describe('emit', () => {
+  it('reaches the handlers in its zones, with its headers', async () => {
+    const { run, shops } = await startShop();
+    const result = await run('emit price.changed {"id":7} --header by=me --zones west');
+    expect(result).toEqual(succeeded('Emitted "price.changed".'));
+    expect(shops.map(({ handled }) => handled)).toEqual([[], [[{ id: 7 }, { by: 'me' }]]]);
+    expect(await run('emit price.changed --zones north')).toEqual(failed(1, 'No member is in ["north"]'));
+  });
+
+  it('waits for the handler of a --service, and fails with it', async () => {
+    const { run, billing } = await startShop();
+    expect(await run('emit invoice.due 1 --service billing')).toEqual(
+      succeeded('"billing" has handled "invoice.due".'),
+    );
+    expect(billing.handled).toEqual([1]);
+    expect(await run('emit refund 1 --service billing')).toMatchObject({ code: 1, stdout: [] });
+  });
+
+  it.each([
+    ['price.chnaged', 0, 'warning: No member handles "price.chnaged". Did you mean "price.changed"?'],
+    ['zone --require-handler', 1, 'error: No member handles "zone". It is a request: use "send".'],
+    ['invoice.due --zones west', 0, 'warning: No member handles "invoice.due". Only members in other zones do.'],
+  ])('explains why nobody handles "%s"', async (words, code, line) => {
+    const { run } = await startShop();
+    const result = await run(`emit ${words}`);
+    expect([result.code, result.stderr.at(-1)]).toEqual([code, line]);
+  });
+});
+
+describe('send', () => {
+  it('prints each reply of the member that its options select', async () => {
+    const { run } = await startShop();
+    expect(await run('send {"cmd":"count"} 2')).toEqual(succeeded('1', '2'));
+    expect(await run('send zone --tag side=west')).toEqual(succeeded('"west"'));
+    expect(await run('send zone --member 10.0.0.1')).toEqual(succeeded('"east"'));
+  });
+
+  it('asks every member with --all, and fails if one does', async () => {
+    const { run } = await startShop();
+    const { code, stdout } = await run('send zone --all');
+    expect(code).toBe(0);
+    expect(stdout.map(line => line.slice(10)).sort()).toEqual(['10.0.0.1:6969  "east"', '10.0.0.2:6969  "west"']);
+    expect(await run('send charge --all')).toMatchObject({ code: 1, stdout: [expect.stringContaining('Declined.')] });
+  });
+
+  it('names the cause of a failure', async () => {
+    const { run } = await startShop();
+    expect(await run('send charge')).toEqual(failed(1, 'Declined.'));
+    expect(await run('send zone --service shpo')).toEqual(failed(1, 'no service "shpo". Did you mean "shop"?'));
+    expect(await run('send zone --all --tag side=north')).toEqual(failed(1, 'Other members do. Check --tag'));
+    expect(await run('send zone --member nobody')).toEqual(failed(2, 'matches 0 members'));
+  });
+});
+
+const readPrice = (cache, price = 1) => cache.wrap('price:7', () => price, { tags: ['prices'] });
+
+describe('cache', () => {
+  it('stats lists the instances that have a cache, and what verify has found', async () => {
+    const { cluster, run, shops } = await startShop({ cache: { verify: 1 } });
+    for (const price of [1, 1, 1, 2]) {
+      await readPrice(shops[0].cache, price);
+      await cluster.pass(2_000);
+    }
+    await cluster.until(() => !shops[0].cache.has('price:7'), 10_000);
+    await readPrice(shops[1].cache);
+    const { code, stdout } = await run('cache stats');
+    expect(code).toBe(0);
+    expect(tableWith('HIT RATIO', stdout)).toMatchObject([
+      { HOST: '10.0.0.1', STATE: 'current', ENTRIES: '0', 'HIT RATIO': '75.0%', CHECKS: '3', FINDINGS: '1' },
+      { HOST: '10.0.0.2', STATE: 'current', ENTRIES: '1', 'HIT RATIO': '0.0%', LOADS: '1', FLUSHES: '0' },
+    ]);
+    expect(tableWith('PREFIX', stdout)).toMatchObject([{ SERVICE: 'shop', PREFIX: 'price', MATCHED: '2', WRONG: '1' }]);
+  });
+
+  it('find lists the holders of a key or tag, and points to other namespaces', async () => {
+    const { run, shops } = await startShop();
+    await shops[0].cache.wrap('cart:1', () => readPrice(shops[0].cache));
+    await shops[1].cache.namespace('eu').wrap('cart:1', () => 1);
+    const { stdout, stderr } = await run('cache find cart:1');
+    expect(stdout.pop()).toBe('Found the key "cart:1" on 1 of 2 instances.');
+    expect(tableWith('TAGS', stdout)).toMatchObject([
+      { HOST: '10.0.0.1', TAGS: '"prices"', 'BUILT FROM': '"price:7"' },
+    ]);
+    expect(stderr).toEqual([expect.stringContaining('run the command with --namespace "eu"')]);
+    const leaf = (await run('cache find price:7')).stdout.slice(0, -1);
+    expect(tableWith('TAGS', leaf)).toMatchObject([{ 'BUILT FROM': '-' }]);
+    const byTag = (await run('cache find --tag prices')).stdout.slice(0, -1);
+    expect(tableWith('ENTRIES', byTag)).toMatchObject([{ HOST: '10.0.0.1', ENTRIES: '2' }]);
+    const { instances } = JSON.parse((await run('cache find cart:1 --namespace eu --json')).stdout[0]);
+    expect(instances.map(({ count }) => count)).toEqual([0, 1]);
+  });
+
+  it('invalidate drops only its key, on all instances', async () => {
+    const { run, shops } = await startShop();
+    for (const { cache } of shops) await Promise.all([readPrice(cache), cache.wrap('other', () => 1)]);
+    expect(await run('cache invalidate price:7')).toEqual(
+      succeeded('2 of 2 instances confirmed the invalidation of the key "price:7". 2 held it.'),
+    );
+    expect(shops.map(({ cache }) => [cache.has('price:7'), cache.has('other')])).toEqual(Array(2).fill([false, true]));
+  });
+
+  it('invalidate fails if an instance does not confirm', async () => {
+    const { run, shops } = await startShop();
+    shops[1].stall();
+    const { code, stdout, stderr } = await run('cache invalidate --tag prices --timeout 1s');
+    expect(code).toBe(1);
+    expect(stdout).toEqual([expect.stringMatching(/^1 of 2 instances confirmed/)]);
+    expect(stderr).toContain('error: shop on 10.0.0.2 (10.0.0.2:6969) did not confirm.');
+    expect(stderr.at(-1)).toContain('until it is reachable again');
+  });
+
+  it('watch prints each invalidation with its sender', async () => {
+    const { run, shops } = await startShop();
+    const meanwhile = () => void shops[1].cache.namespace('eu').invalidate('price:7');
+    const { stdout } = await run('cache watch --count 1', { meanwhile });
+    expect(stdout).toEqual([expect.stringContaining('  shop  10.0.0.2  GwyhCache  key  "price:7"  in "eu"')]);
+  });
+
+  it.each(['stats', 'find a', 'invalidate a'])('%s fails in a cluster without a cache', async words => {
+    const cluster = new NodeCluster();
+    await cluster.add(2);
+    expect(await runCommand(cluster, `cache ${words}`)).toEqual(failed(1, 'No instance of this cluster has a'));
+  });
+});
+
+async function diagnose(run, words = '') {
+  const { code, stdout } = await run(`doctor --json ${words}`.trim());
+  const { findings } = JSON.parse(stdout[0]);
+  const problems = findings.filter(({ level }) => level !== 'ok');
+  return { code, problems: problems.map(({ level, check, message }) => `${level} ${check}: ${message}`) };
+}
+
+describe('doctor', () => {
+  it('tests every path of a healthy cluster, and finds nothing', async () => {
+    const { run } = await startShop();
+    const { code, stdout } = await run('doctor');
+    expect(code).toBe(0);
+    expect(stdout.map(line => /^OK +(\w+)/.exec(line)?.[1])).toEqual(
+      expect.arrayContaining(['dns', 'handshake', 'reachability', 'datagrams', 'clocks', 'settings', 'keys', 'caches']),
+    );
+    expect(stdout.filter(line => !line.startsWith('OK'))).toEqual([]);
+    expect(stdout).toContainEqual(expect.stringContaining('Members that answer: 3, on all 12 tested paths.'));
+  });
+
+  it('names the two instances that a firewall separates', async () => {
+    const { cluster, run, shops, billing } = await startShop();
+    cluster.cut(shops[1], billing);
+    expect(await diagnose(run)).toEqual({
+      code: 1,
+      problems: [expect.stringMatching(/^fail reachability: No answer on 2 of 12 .*0\.2\) -> 10\.0\.0\.3/)],
+    });
+  });
+
+  it('fails for unequal message limits, and warns of a seed that is silent', async () => {
+    const { run } = await startShop({ billing: { maxMessageBytes: 2_048 } });
+    expect(await diagnose(run, '--peers 10.0.0.1,10.0.0.99')).toEqual({
+      code: 1,
+      problems: [
+        'warn handshake: Seeds that do not answer: 10.0.0.99:6969.',
+        expect.stringMatching(/^fail settings: "maxMessageBytes" is 2048 on 10\.0\.0\.3/),
+      ],
+    });
+  });
+
+  it.each([
+    ['--cluster other', 'fail handshake: No seed answered.'],
+    ['--peers nowhere.test', 'fail dns: No seed resolved to an address.'],
+  ])('explains why it cannot join with %s', async (words, finding) => {
+    const { run } = await startShop();
+    const { code, problems } = await diagnose(run, `--timeout 1s ${words}`);
+    expect([code, problems.at(-1)]).toEqual([1, expect.stringContaining(finding)]);
+  });
+});
+
+// Must be the last: see `pressCtrlC()`.
+it('dashboard serves the members until Ctrl-C, and then leaves the cluster', async () => {
+  const { cluster, run, billing } = await startShop();
+  let snapshot;
+  async function meanwhile(line) {
+    await cluster.pass(3_000);
+    snapshot = await (await fetch(new URL('/snapshot', JSON.parse(line).url))).text();
+    pressCtrlC();
+  }
+  const { code } = await run('dashboard --port 0 --json', { meanwhile });
+  expect(code).toBe(130);
+  expect(snapshot).toContain(billing.node.id);
+  await cluster.pass(500);
+  expect(cluster.isWhole).toBe(true);
+});
