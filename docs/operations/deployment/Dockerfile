@@ -9,6 +9,9 @@ RUN npm ci
 COPY nest-cli.json tsconfig*.json ./
 COPY src src
 RUN npm run build && npm prune --omit=dev
+# sodium-native ships binaries for every platform. Keep only the one that this base image loads.
+RUN used=$(node -p "require('sodium-native'), Object.keys(require.cache).find(path => path.endsWith('.node'))") \
+  && find "$(pwd -P)/node_modules/sodium-native/prebuilds" -type f ! -path "$used" -delete
 
 FROM node:22-alpine
 ENV NODE_ENV=production

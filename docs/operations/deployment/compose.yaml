@@ -9,7 +9,7 @@ x-member: &member
       # This name resolves to all replicas of all services. The UDP port need not be published.
       aliases: [shop-gossip]
   secrets: [gwyh-keys]
-  stop_grace_period: 60s
+  stop_grace_period: 70s
 
 x-cluster: &cluster
   GWYH_CLUSTER: shop

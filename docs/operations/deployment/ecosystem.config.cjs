@@ -10,15 +10,14 @@ module.exports = {
       // Call process.send?.('ready') after the join and app.listen(), as the deployment guide shows.
       wait_ready: true,
       listen_timeout: 30_000,
-      kill_timeout: 60_000,
+      kill_timeout: 70_000,
       env: {
         // One cluster name for all services that talk to each other, and one service name for the replicas of each.
         GWYH_CLUSTER: 'shop',
         GWYH_SERVICE: 'app',
         GWYH_KEYS_FILE: `${__dirname}/gwyh-keys`,
-        // Open UDP 6969-6974 between the hosts: two ports per instance.
-        GWYH_BIND: '0.0.0.0:6969',
-        // Your hosts. With a single host, remove this and bind 127.0.0.1.
+        // Your hosts. Open UDP 6969-6974 between them: two ports per instance.
+        // With a single host, replace this line with GWYH_BIND: '127.0.0.1'.
         GWYH_PEERS: 'app-1.internal,app-2.internal',
       },
     },

@@ -8,8 +8,9 @@ kind: ConfigMap
 metadata:
   name: shop-gossip
 data:
+  # Without GWYH_BIND, the application binds port 6969, and a script in the same pod binds a free port.
+  # If pods have both IPv4 and IPv6 addresses but Services use IPv6, add GWYH_BIND: '[::]:6969'.
   GWYH_PEERS: shop-gossip:6969
-  GWYH_BIND: 0.0.0.0:6969 # '[::]:6969' in an IPv6 cluster.
   GWYH_KEYS_FILE: /etc/gwyh/keys
 ---
 apiVersion: v1
@@ -33,7 +34,7 @@ spec:
     matchLabels: { gwyh-cluster: shop }
   policyTypes: [Ingress]
   ingress:
-    # Any UDP port, because the command line binds a free one when it runs in a pod.
+    # Any UDP port, because scripts and the command line bind a free one when they run in a pod.
     - from:
         - podSelector:
             matchLabels: { gwyh-cluster: shop }
@@ -68,7 +69,7 @@ spec:
     metadata:
       labels: { app: gateway, gwyh-cluster: shop }
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 75 # Includes the preStop pause.
       securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
       containers:
         - name: app
@@ -126,7 +127,7 @@ spec:
     metadata:
       labels: { app: orders, gwyh-cluster: shop }
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 75 # Includes the preStop pause.
       securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
       containers:
         - name: app
@@ -184,7 +185,7 @@ spec:
     metadata:
       labels: { app: billing, gwyh-cluster: shop }
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 75 # Includes the preStop pause.
       securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
       containers:
         - name: app
