@@ -46,13 +46,13 @@ async function isRefused(ownAddress: string, to: Endpoint, signal: AbortSignal):
 }
 
 /** Binds the port for a moment. A node that starts there meanwhile tries again. Rejects if the port is in use. */
-async function isFreeOnThisHost(ownAddress: string, to: Endpoint): Promise<boolean> {
+async function isFreeOnThisHost(ownAddress: string, to: Endpoint, signal: AbortSignal): Promise<boolean> {
   if (!isLoopback(to)) return false;
   // Windows lets a wildcard and a specific address share a port, so both are tried. A node that binds loopback assumes
   // that its peers do too, because binding the wildcard would make the firewall ask the user.
   const addresses = isWildcardHost(ownAddress) ? [wildcardFor(to), to.address] : [to.address];
   for (const address of addresses) (await bind({ address, port: to.port })).close();
-  return true;
+  return !signal.aborted;
 }
 
 function bind({ address, port }: Endpoint): Promise<Socket> {

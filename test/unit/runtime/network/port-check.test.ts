@@ -34,13 +34,20 @@ describe.each([
     expect(await Promise.all([check(own, open.address, signal), check(own, closed.address)])).toEqual([false, true]);
     await (await udpNetwork.bind(closed.address, () => {})).close();
   });
+
+  it('reports nothing once it is aborted', async () => {
+    const closed = await bind('127.0.0.1');
+    await closed.close();
+    prepare();
+    expect(await check('127.0.0.1', closed.address, AbortSignal.abort())).toBe(false);
+  });
 });
 
-it('a check that cannot bind a socket, or was aborted, reports nothing', async () => {
+// Windows sends no datagram, so the node's own address does not matter there.
+it.skipIf(process.platform === 'win32')('a check that cannot send its datagram reports nothing', async () => {
   const closed = await bind('127.0.0.1');
   await closed.close();
   expect(await check('::1', closed.address)).toBe(false);
-  expect(await check('127.0.0.1', closed.address, AbortSignal.abort())).toBe(false);
 });
 
 it('a check of an open port ends under fake timers', async () => {
