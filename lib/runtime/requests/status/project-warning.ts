@@ -62,10 +62,21 @@ export function describeProject(workingDirectory: string): string {
   const folders = foldersAbove(workingDirectory);
   const root = folders.find(isRoot) ?? folders.find(folder => manifestOf(folder) !== undefined) ?? workingDirectory;
   const name = manifestOf(root)?.name;
-  return typeof name === 'string' ? `${name} in ${root}` : root;
+  // On Windows, editors and terminals spell the drive letter differently.
+  const path = root.replace(/^[a-z]:/, drive => drive.toUpperCase());
+  return typeof name === 'string' ? `${name} in ${path}` : path;
 }
 
 function isRoot(folder: string): boolean {
-  const hasMarker = ['.git', 'pnpm-workspace.yaml'].some(marker => existsSync(join(folder, marker)));
+  const hasMarker = ['.git', 'pnpm-workspace.yaml'].some(marker => isVisible(join(folder, marker)));
   return hasMarker || manifestOf(folder)?.workspaces !== undefined;
+}
+
+/** Under Node.js's permission model, `existsSync()` throws for a path that the process may not read. */
+function isVisible(path: string): boolean {
+  try {
+    return existsSync(path);
+  } catch {
+    return false;
+  }
 }
