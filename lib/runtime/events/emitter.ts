@@ -84,7 +84,7 @@ export class Emitter {
       const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
       wait = this.gossip.send(addressing, payload, zones, now);
       if (!parts.engine.hasHadLink) {
-        this.lone.add(groupPattern, zones, this.hasOwnListener(routedAs, zones));
+        this.lone.add(groupPattern, zones, this.hasOwnListener(audience.lane.name, routedAs, zones));
         parts.undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
       }
       if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern);
@@ -179,7 +179,7 @@ export class Emitter {
       // What this node listens to was meant for its replicas. If it has never had one, it may lack `deliverToSelf`.
       const isForReplicas = interest.of(lane)?.matches(routedAs) && (undelivered.hasHadReplica || !skipsOwnHandler);
       const isNoLoss =
-        (isForReplicas && undelivered.haveOthersLeft) || (isOnlyInstance && this.hasOwnListener(routedAs, zones));
+        (isForReplicas && undelivered.haveOthersLeft) || (isOnlyInstance && this.hasOwnListener(lane, routedAs, zones));
       undelivered.hasSkippedOwnHandler ||= !isNoLoss && skipsOwnHandler;
       if (isNoLoss) engine.counters.countUndelivered(1);
       else this.direct.countUndelivered(1);
@@ -190,8 +190,13 @@ export class Emitter {
       unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
   }
 
-  private hasOwnListener(routedAs: string | undefined, zones: Zones): boolean {
-    return this.reachesSelf(zones) && this.parts.interest.of(APPLICATION_LANE)?.matches(routedAs) === true;
+  /** Whether the event has its effect on this node. A channel's user, such as the cache, applies its own messages. */
+  private hasOwnListener(lane: string, routedAs: string | undefined, zones: Zones): boolean {
+    const { settings, interest } = this.parts;
+    // A key suggests other machines, so this may be a script that was not given their addresses.
+    const lacksPeers = settings.keys !== undefined && settings.isPeersDefault;
+    const staysHere = lane === APPLICATION_LANE ? this.reachesSelf(zones) : !lacksPeers;
+    return staysHere && interest.of(lane)?.matches(routedAs) === true;
   }
 
   /** Whether `deliverToSelf` is off, and would bring the event to a handler of its pattern. */

@@ -10,9 +10,9 @@ import { OUTSIDE_TESTS, SETUP_CHECKED_MS, warningsIn } from '../../support/logge
 
 const MAIN = join(import.meta.dirname, '../../../dist/sample-app/main.js');
 
-async function startInstance(settings) {
+async function startInstance(settings, main = MAIN) {
   const env = { ...process.env, ...OUTSIDE_TESTS, NO_COLOR: '1', PORT: '0', GWYH_BIND: '127.0.0.1:0', ...settings };
-  const child = spawn(process.execPath, [MAIN], { env, stdio: ['pipe', 'pipe', 'pipe', 'ipc'] });
+  const child = spawn(process.execPath, [main], { env, stdio: ['pipe', 'pipe', 'pipe', 'ipc'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (log += chunk));
@@ -53,4 +53,11 @@ it('the sample application logs no warning from its start to its shutdown, also 
 
   await stop(second);
   await stop(first);
+});
+
+it('a single instance with only the cache logs no warning through a start, a write and a stop', async () => {
+  const instance = await startInstance({ GWYH_PEERS: '[]' }, join(import.meta.dirname, 'cache-only-app.mjs'));
+  await sleep(SETUP_CHECKED_MS);
+  expect(await (await fetch(instance.product, { method: 'PUT' })).json()).toBe(1);
+  await stop(instance);
 });

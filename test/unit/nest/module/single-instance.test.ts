@@ -1,0 +1,48 @@
+import { NestFactory } from '@nestjs/core';
+import { expect, it } from 'vitest';
+import { GwyhCache, GwyhCacheModule } from '../../../../lib/cache/index.js';
+import { GwyhClientProxy, GwyhModule } from '../../../../lib/index.js';
+import { VirtualNetwork } from '../../../../lib/testing/index.js';
+import { KEYS } from '../../../support/nodes/node-cluster.js';
+import { moduleOf } from '../applications.js';
+import { MemoryLogger } from '../memory-logger.js';
+
+const invalidate = app => app.get(GwyhCache).invalidate('price');
+const emit = async app => void app.get(GwyhClientProxy).emit('mail', 1);
+
+/** Starts one application, writes, and stops it. Returns the codes of its warnings. */
+async function runAlone(options, write, { beforeMs = 0, afterMs = 0 } = {}) {
+  const network = new VirtualNetwork();
+  const logger = new MemoryLogger();
+  const imports = [GwyhModule.forRoot({ network, logger, ...options }), GwyhCacheModule.forRoot()];
+  const app = await NestFactory.createApplicationContext(moduleOf({ imports }), { logger: false });
+  await network.run(beforeMs);
+  await network.until(write(app));
+  await network.run(afterMs);
+  await network.until(app.close());
+  return [...logger.of('warn'), ...logger.of('error')].map(line => /\[(\w+)\]$/.exec(line)[1]);
+}
+
+it.each([
+  ['right after its start', {}, {}],
+  ['later', {}, { beforeMs: 20_000, afterMs: 1_000 }],
+  ['and keeps running', {}, { afterMs: 120_000 }],
+  ['without peers', { keys: KEYS, peers: [] }, {}],
+])('a single instance that invalidates %s draws no warning', async (_, options, times) => {
+  expect(await runAlone(options, invalidate, times)).toEqual([]);
+});
+
+it('a single instance that invalidates each row of an import draws no warning', async () => {
+  const importRows = app =>
+    Promise.all(Array.from({ length: 2_000 }, (_, id) => app.get(GwyhCache).invalidate(`${id}`)));
+  expect(await runAlone({}, importRows)).toEqual([]);
+});
+
+it.each([
+  ['an invalidation that no seed answers', { peers: ['127.0.0.1:7000'] }, invalidate],
+  ['an invalidation with a key, but without the peers', { keys: KEYS }, invalidate],
+  ['an invalidation from another port than the default seed', { bind: '127.0.0.1:0' }, invalidate],
+  ['an event that nobody handles', {}, emit],
+])('a script warns of %s', async (_, options, write) => {
+  expect(await runAlone(options, write)).toContain('GWYH_EVENT_NOT_CONFIRMED');
+});
