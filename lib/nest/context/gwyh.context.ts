@@ -16,9 +16,6 @@ export interface AttemptMeta extends BroadcastMeta {
   readonly attempt?: number;
 }
 
-/** Placeholder for the arguments of the base class, which are never read. */
-const NO_ARGS = [] as unknown as GwyhContextArgs;
-
 /**
  * Information about a received event: `@Ctx() context: GwyhContext`.
  *
@@ -28,17 +25,13 @@ const NO_ARGS = [] as unknown as GwyhContextArgs;
  * @publicApi
  */
 export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
-  /** The argument array is built on demand, to avoid an allocation per event. */
   constructor(
     private readonly pattern: string,
     private readonly meta: BroadcastMeta,
     private readonly metadata: EventMetadata,
   ) {
-    super(NO_ARGS);
-  }
-
-  override getArgs(): GwyhContextArgs {
-    return [this.pattern, this.meta, withoutOrderingKey(this.metadata)];
+    // Interceptors read the protected `args` directly, because their context is untyped. A test may omit the metadata.
+    super([pattern, meta, metadata && withoutOrderingKey(metadata)]);
   }
 
   override getArgByIndex(index: number): GwyhContextArgs[number] | undefined {
