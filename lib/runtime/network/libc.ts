@@ -1,4 +1,6 @@
+import { runInThisContext } from 'node:vm';
 import type Koffi from 'koffi';
+import ownFile from './own-file.cjs';
 
 /** Values of Linux on x64 and arm64. */
 export const AF_INET = 2;
@@ -88,9 +90,19 @@ function importUnbundled(name: string): Promise<unknown> {
   return import(/* webpackIgnore: true */ /* @vite-ignore */ name);
 }
 
+/**
+ * Jest runs each test file in a context of its own. If koffi were evaluated there, its one native object would keep every
+ * such context alive, so the main context loads it.
+ */
+async function loadKoffi(): Promise<typeof Koffi> {
+  const main = runInThisContext('globalThis') as typeof globalThis;
+  if (main === globalThis) return ((await importUnbundled('koffi')) as { default: typeof Koffi }).default;
+  return main.process.getBuiltinModule('node:module').createRequire(ownFile())('koffi') as typeof Koffi;
+}
+
 /** Declares the foreign types and functions. Rejects if koffi cannot be loaded. */
 export async function openLibc(): Promise<Libc> {
-  const { default: koffi } = (await importUnbundled('koffi')) as { default: typeof Koffi };
+  const koffi = await loadKoffi();
   // Anonymous, because Jest loads this module repeatedly and a type name can be declared once.
   const iovec = koffi.struct({ base: 'void *', length: 'size_t' });
   const msghdr = koffi.struct({
