@@ -92,7 +92,7 @@ function checkBuffers(reports: readonly Answered[]): Finding[] {
   const message = `The system limits the socket buffer to as little as ${size}, which slows bursts: ${addresses(limited)}.`;
   const fix = [
     `On Linux, run "sysctl -w net.core.rmem_max=${BUFFER_BYTES} net.core.wmem_max=${BUFFER_BYTES}" and restart the instances.`,
-    'A container cannot raise the limit: set it on its host.',
+    'A container cannot raise the limit: set it on its host. Deno uses net.core.rmem_default instead.',
   ];
   return [warn('buffers', message, fix)];
 }

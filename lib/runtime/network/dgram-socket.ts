@@ -1,15 +1,10 @@
 import { createSocket, type Socket, type SocketOptions } from 'node:dgram';
 import { type Endpoint, NETWORK_DATAGRAM_BYTES } from '../../engine/index.js';
-import {
-  type DatagramListener,
-  type DatagramSocket,
-  type OffloadState,
-  SOCKET_BUFFER_BYTES,
-  type SocketErrorListener,
-} from './datagram-network.js';
+import type { DatagramListener, DatagramSocket, OffloadState, SocketErrorListener } from './datagram-network.js';
 import { canonicalAddress } from './host-port.js';
 import { ownContext } from './own-context.js';
 import { isPortClosed } from './port-check.js';
+import { growBuffers } from './socket-buffers.js';
 import { nextTick } from './system-timers.js';
 import { ownEndpoints } from './own-ports.js';
 
@@ -40,6 +35,7 @@ export function bindDgram(local: Endpoint, onDatagram: DatagramListener, obstacl
 
 class DgramSocket implements DatagramSocket {
   readonly address: DatagramSocket['address'];
+  readonly receiveBufferBytes: number;
   sendErrors = 0;
   private sends = 0;
   private completedSends = 0;
@@ -57,23 +53,13 @@ class DgramSocket implements DatagramSocket {
     const { address, port } = socket.address();
     this.address = { address: canonicalAddress(address), port, family: isIpv6 ? 'IPv6' : 'IPv4' };
     ownEndpoints.add(this.address);
-    for (const grow of [socket.setRecvBufferSize, socket.setSendBufferSize]) {
-      try {
-        grow.call(socket, SOCKET_BUFFER_BYTES);
-      } catch {
-        // The default size serves too, with more loss in bursts.
-      }
-    }
+    this.receiveBufferBytes = growBuffers(socket);
     socket.on('error', error => this.fail(error));
     socket.on('message', (datagram, from) => {
       // An empty datagram is a peer's port check.
       if (datagram.length === 0) return;
       onDatagram(isIpv6 ? { address: canonicalAddress(from.address), port: from.port } : from, datagram);
     });
-  }
-
-  get receiveBufferBytes(): number {
-    return this.socket.getRecvBufferSize();
   }
 
   get queuedBytes(): number {

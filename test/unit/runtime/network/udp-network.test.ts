@@ -76,6 +76,33 @@ it('a dgram socket counts pending sends as queued if the runtime does not report
   await vi.waitUntil(() => socket.queuedBytes === 0);
 });
 
+it('a dgram socket gets the largest buffers that a system accepts, if it refuses larger ones as macOS does', async () => {
+  const limit = 3_728_270;
+  const sizes = {};
+  for (const method of ['setRecvBufferSize', 'setSendBufferSize']) {
+    const spy = vi.spyOn(Socket.prototype, method).mockImplementation(bytes => {
+      if (bytes > limit) throw new Error('ENOBUFS');
+      sizes[method] = bytes;
+    });
+    onTestFinished(() => spy.mockRestore());
+  }
+  await (await udpNetwork.bind(LOCAL, () => {})).close();
+  expect(Object.values(sizes).map(bytes => limit - bytes < 1_024)).toEqual([true, true]);
+});
+
+it('a dgram socket does not believe the buffer size that Deno reports', async () => {
+  const spy = vi.spyOn(Socket.prototype, 'getRecvBufferSize').mockReturnValue(2 ** 30);
+  process.versions.deno = '2.9.6';
+  onTestFinished(() => {
+    spy.mockRestore();
+    delete process.versions.deno;
+  });
+  const socket = await udpNetwork.bind(LOCAL, () => {});
+  await socket.close();
+  expect(socket.receiveBufferBytes).toBeGreaterThan(0);
+  expect(socket.receiveBufferBytes).toBeLessThan(2 ** 30);
+});
+
 it('a dgram socket that cannot be bound is closed', async () => {
   const socket = await udpNetwork.bind(LOCAL, () => {});
   for (let i = 0; i < 3; i++) {
