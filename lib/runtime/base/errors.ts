@@ -113,6 +113,7 @@ export class GwyhClosedError extends GwyhError {
 }
 
 function explainBindFailure(code: string, cause: unknown): string {
+  if (code === 'EACCES' && process.platform === 'win32') return RESERVED_PORT_FIX;
   if (!(cause as { isOwnPort?: boolean } | undefined)?.isOwnPort) return BIND_FIXES[code] ?? code;
   return (
     'another application or node of this process has this port, such as an application context that is still open. ' +
@@ -120,10 +121,20 @@ function explainBindFailure(code: string, cause: unknown): string {
   );
 }
 
+/** Instances find each other only through the default port, so another port takes more than `bind`. */
+export const OWN_PORT_FIX =
+  'List that port in "peers" on all nodes of the cluster, set it in "bind" on one of them, and bind port 0 on the others.';
+
+const RESERVED_PORT_FIX =
+  'Windows has reserved this port, usually for Hyper-V, WSL or Docker Desktop. Choose a port outside the ranges of ' +
+  `"netsh interface ipv4 show excludedportrange protocol=udp". ${OWN_PORT_FIX}`;
+
 const BIND_FIXES: Record<string, string> = {
-  EADDRINUSE: 'another process has this port. Choose another port, or 0 for any free one.',
+  EADDRINUSE:
+    'another process has this port. Choose another port, or 0 for any free one, as a script beside the application needs.',
   EADDRNOTAVAIL: 'this machine has no such address. Bind one of its own, or 0.0.0.0 for all.',
   EACCES: 'this user may not bind that port. Choose one above 1023.',
+  ERR_ACCESS_DENIED: "Node.js's permission model denies the network. Add --allow-net.",
   ENOTFOUND: 'the name is unknown. Bind an address, or a name that resolves to one of this machine.',
 };
 

@@ -171,7 +171,8 @@ function checkFileSize(path: string, size: number): void {
 
 function unreadableFile(path: string, error: unknown): Error {
   const { code } = error as NodeJS.ErrnoException;
-  return invalidFile(path, `reading the file failed (${code}). Check its path and permissions.`);
+  const fix = code === 'ERR_ACCESS_DENIED' ? 'Allow it with --allow-fs-read.' : 'Check its path and permissions.';
+  return invalidFile(path, `reading the file failed (${code}). ${fix}`);
 }
 
 function invalidFile(path: string, fix: string): Error {

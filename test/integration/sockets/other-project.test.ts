@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { ownApplication } from '../../../lib/runtime/config/application.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
 import { describeProject } from '../../../lib/runtime/requests/status/project-warning.js';
 import { MemoryLogger } from '../../unit/nest/memory-logger.js';
@@ -40,6 +41,8 @@ it.runIf(process.platform === 'linux').each([
   ['another project in a named cluster', ['shop', 'blog'], { cluster: 'dev' }, [[], []]],
 ])('a keyless node that meets %s', async (_, names, options, expected) => {
   const root = createTree({ 'shop/package.json': { name: 'shop' }, 'blog/package.json': { name: 'blog' } });
+  // This reads the working directory once per process, which would use up one of the answers below.
+  ownApplication();
   // The joining node reads its project first.
   vi.spyOn(process, 'cwd').mockReturnValueOnce(join(root, names[1])).mockReturnValueOnce(join(root, names[0]));
   const loggers = [new MemoryLogger(), new MemoryLogger()];
@@ -50,4 +53,5 @@ it.runIf(process.platform === 'linux').each([
   await vi.waitFor(() => expect([second.members().length, second.metrics().requestsPending]).toEqual([1, 0]), 5_000);
   const named = loggers.map(logger => logger.of('warn').map(line => /same cluster: "(\w+) in/.exec(line)?.[1]));
   expect(named).toEqual(expected);
+  for (const line of loggers[0].of('warn')) expect(line).toContain('its own port');
 });

@@ -1,6 +1,7 @@
 import { type Endpoint, formatEndpoint, sameEndpoint } from '../../../engine/index.js';
 import { formatSeed } from '../../network/discovery/seed-provider.js';
 import type { NodeSettings } from '../../config/node-settings.js';
+import { OWN_PORT_FIX } from '../../base/errors.js';
 import { LogThrottle } from '../../base/log-throttle.js';
 import type { WarningCode } from '../../base/warning-codes.js';
 
@@ -133,10 +134,7 @@ export class ConnectionWarnings {
       );
       return;
     }
-    const fix =
-      ` Another cluster or program on this machine is using port ${bind.port}. Give each cluster its own port. List ` +
-      'that port in "peers" on all nodes of the cluster, set it in "bind" on one of them, and bind port 0 on the ' +
-      'others.';
+    const fix = ` Another cluster or program on this machine is using port ${bind.port}. Give each cluster its own port. ${OWN_PORT_FIX}`;
     // After a join, the port may be that of a member that has fallen silent.
     const isPortForeign = isDisplaced && !this.hasJoined();
     logger.warn('GWYH_CLUSTER_NO_RESPONSE', `${this.explainIsolation()} Still trying.${isPortForeign ? fix : ''}`);

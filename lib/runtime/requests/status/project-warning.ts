@@ -6,6 +6,7 @@ import type { NodeSettings } from '../../config/node-settings.js';
 import { udpNetwork } from '../../network/udp-network.js';
 import type { StatusHost, StatusInternals } from './status-service.js';
 import { isVisitor } from '../../members/visitor.js';
+import { OWN_PORT_FIX } from '../../base/errors.js';
 import { STATUS_NAMESPACE } from '../../base/reserved-names.js';
 
 /** Also the longest that an unanswered question delays `close()`. */
@@ -35,8 +36,8 @@ export function warnOfOtherProjects(node: StatusHost, internals: StatusInternals
     logger.warn(
       'GWYH_CLUSTER_OTHER_PROJECT',
       `Another project on this machine is in the same cluster: ${JSON.stringify(other)}. The two receive each other's ` +
-        'events and answer each other\'s requests. Set "cluster" (GWYH_CLUSTER) in both: to different names to separate ' +
-        'them, or to one name if they belong together.',
+        'events and answer each other\'s requests. Set "cluster" (GWYH_CLUSTER) in both: to one name if they belong ' +
+        `together, or to different names to separate them. A separate cluster also needs its own port. ${OWN_PORT_FIX}`,
     );
   };
   internals.serveReserved('project', ({ payload }) => (compare(payload), ownProject()), {

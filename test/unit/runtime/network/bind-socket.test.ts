@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { bindSocket } from '../../../../lib/runtime/network/bind-socket.js';
 import { GwyhBindError } from '../../../../lib/runtime/base/errors.js';
 import type { GwyhNodeOptions } from '../../../../lib/runtime/config/gwyh-node-options.js';
@@ -51,6 +51,18 @@ describe('binding', () => {
     const error = await failure({ bind: 'nowhere.test:1', keys: [`hex:${'0f'.repeat(32)}`] });
     expect(error).toMatchObject({ code: 'ENOTFOUND' });
     expect((error as Error).message).toContain('Cannot bind "nowhere.test:1": the name is unknown');
+  });
+
+  it.each([
+    ['linux', 'EACCES', /above 1023/],
+    ['win32', 'EACCES', /Windows has reserved this port.*"peers"/],
+    ['linux', 'ERR_ACCESS_DENIED', /--allow-net/],
+  ])('on %s, names the cause of %s', async (value, code, remedy) => {
+    const platform = Object.getOwnPropertyDescriptor(process, 'platform');
+    Object.defineProperty(process, 'platform', { value });
+    onTestFinished(() => void Object.defineProperty(process, 'platform', platform));
+    network.bind = () => Promise.reject(Object.assign(new Error('denied'), { code }));
+    expect(await failure({})).toMatchObject({ code, message: expect.stringMatching(remedy) });
   });
 
   it('passes on a code that it does not know', async () => {
