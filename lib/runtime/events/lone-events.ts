@@ -2,12 +2,14 @@ import { Fifo } from '../../engine/index.js';
 import type { GroupEmitter } from '../groups/group-emitter.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 
-/** In a larger burst, the oldest events count as lost even if this node has handled them. */
-const MAX_EVENTS = 65_536;
+/** Beyond this many runs, the oldest events count as lost even if this node has handled them. */
+const MAX_RUNS = 65_536;
 
-interface LoneEvent {
-  /** That of its last segment. */
-  readonly sequence: number;
+/** One event, or several with consecutive sequences for this node's own listeners, such as an import's invalidations. */
+interface Run {
+  /** The sequence of the last event's last segment. */
+  sequence: number;
+  count: number;
   readonly groupPattern: string | undefined;
   readonly zones: readonly string[] | undefined;
   readonly hasOwnListener: boolean;
@@ -18,7 +20,7 @@ interface LoneEvent {
  * are no loss.
  */
 export class LoneEvents {
-  private readonly events = new Fifo<LoneEvent>();
+  private readonly runs = new Fifo<Run>();
 
   constructor(
     private readonly parts: Pick<DeliveryParts, 'engine' | 'joinState'>,
@@ -28,8 +30,15 @@ export class LoneEvents {
   /** Adds the event that the engine has just taken. */
   add(groupPattern: string | undefined, zones: readonly string[] | undefined, hasOwnListener: boolean): void {
     if (groupPattern === undefined && !hasOwnListener) return;
-    if (this.events.length >= MAX_EVENTS) this.events.shift();
-    this.events.push({ sequence: this.parts.engine.lastSequence, groupPattern, zones: zones?.slice(), hasOwnListener });
+    const sequence = this.parts.engine.lastSequence;
+    const last = this.runs.peekLast();
+    if (hasOwnListener && last?.hasOwnListener && last.sequence === sequence - 1) {
+      last.sequence = sequence;
+      last.count++;
+      return;
+    }
+    if (this.runs.length >= MAX_RUNS) this.runs.shift();
+    this.runs.push({ sequence, count: 1, groupPattern, zones: zones?.slice(), hasOwnListener });
   }
 
   /** Forgets the events up to a sequence. Returns how many of them are no loss. */
@@ -37,15 +46,18 @@ export class LoneEvents {
     const { engine, joinState } = this.parts;
     const isOnlyInstance = !engine.hasHadLink && joinState.isOnlyInstance(engine);
     let handled = 0;
-    while (this.events.length > 0 && this.events.peek()!.sequence <= sequence) {
-      const event = this.events.shift()!;
-      if (isOnlyInstance && this.isHandled(event)) handled++;
+    for (let run = this.runs.peek(); run !== undefined; run = this.runs.peek()) {
+      const kept = Math.min(run.count, Math.max(0, run.sequence - sequence));
+      if (isOnlyInstance && this.isHandled(run)) handled += run.count - kept;
+      run.count = kept;
+      if (kept > 0) break;
+      this.runs.shift();
     }
     return handled;
   }
 
   /** Groups are looked up this late because an event of a lifecycle hook precedes the node's own groups. */
-  private isHandled({ groupPattern, zones, hasOwnListener }: LoneEvent): boolean {
+  private isHandled({ groupPattern, zones, hasOwnListener }: Run): boolean {
     return hasOwnListener || (groupPattern !== undefined && this.groups.hasGroups(groupPattern, zones));
   }
 }

@@ -17,7 +17,7 @@ async function runAlone(options, write, { beforeMs = 0, afterMs = 0 } = {}) {
   const imports = [GwyhModule.forRoot({ network, logger, ...options }), GwyhCacheModule.forRoot()];
   const app = await NestFactory.createApplicationContext(moduleOf({ imports }), { logger: false });
   await network.run(beforeMs);
-  await network.until(write(app));
+  await network.until(write(app, network));
   await network.run(afterMs);
   await network.until(app.close());
   return [...logger.of('warn'), ...logger.of('error')].map(line => /\[(\w+)\]$/.exec(line)[1]);
@@ -32,10 +32,14 @@ it.each([
   expect(await runAlone(options, invalidate, times)).toEqual([]);
 });
 
-it('a single instance that invalidates each row of an import draws no warning', async () => {
-  const importRows = app =>
-    Promise.all(Array.from({ length: 2_000 }, (_, id) => app.get(GwyhCache).invalidate(`${id}`)));
-  expect(await runAlone({}, importRows)).toEqual([]);
+it('a single instance that invalidates each row of a large import draws no warning', async () => {
+  const invalidateRows = (app, count) => Promise.all(Array.from({ length: count }, () => invalidate(app)));
+  async function importRows(app, network) {
+    await invalidateRows(app, 70_000);
+    await new Promise(resolve => network.schedule(network.now() + 1_000, resolve));
+    await invalidateRows(app, 10);
+  }
+  expect(await runAlone({}, importRows, { afterMs: 60_000 })).toEqual([]);
 });
 
 it.each([
