@@ -11,7 +11,7 @@ COPY src src
 RUN npm run build && npm prune --omit=dev
 # sodium-native ships binaries for every platform. Keep only the one that this base image loads.
 RUN used=$(node -p "require('sodium-native'), Object.keys(require.cache).find(path => path.endsWith('.node'))") \
-  && find "$(pwd -P)/node_modules/sodium-native/prebuilds" -type f ! -path "$used" -delete
+  && find "$(pwd -P)/node_modules/sodium-native/prebuilds" -type f ! -path "$used" -exec rm {} +
 
 FROM node:22-alpine
 ENV NODE_ENV=production
