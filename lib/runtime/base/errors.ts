@@ -131,7 +131,7 @@ const RESERVED_PORT_FIX =
 
 const BIND_FIXES: Record<string, string> = {
   EADDRINUSE:
-    'another process has this port. Choose another port, or 0 for any free one, as a script beside the application needs.',
+    'another process has this port. Choose another port, or 0 for any free one. A script beside the application needs 0.',
   EADDRNOTAVAIL: 'this machine has no such address. Bind one of its own, or 0.0.0.0 for all.',
   EACCES: 'this user may not bind that port. Choose one above 1023.',
   ERR_ACCESS_DENIED: "Node.js's permission model denies the network. Add --allow-net.",
