@@ -6,6 +6,7 @@ import type { NodeSettings } from '../../config/node-settings.js';
 import { udpNetwork } from '../../network/udp-network.js';
 import type { StatusHost, StatusInternals } from './status-service.js';
 import { isVisitor } from '../../members/visitor.js';
+import { OWN_PORT_FIX } from '../../base/errors.js';
 import { STATUS_NAMESPACE } from '../../base/reserved-names.js';
 
 /** Also the longest that an unanswered question delays `close()`. */
@@ -35,8 +36,8 @@ export function warnOfOtherProjects(node: StatusHost, internals: StatusInternals
     logger.warn(
       'GWYH_CLUSTER_OTHER_PROJECT',
       `Another project on this machine is in the same cluster: ${JSON.stringify(other)}. The two receive each other's ` +
-        'events and answer each other\'s requests. Set "cluster" (GWYH_CLUSTER) in both: to different names to separate ' +
-        'them, or to one name if they belong together.',
+        'events and answer each other\'s requests. Set "cluster" (GWYH_CLUSTER) in both: to one name if they belong ' +
+        `together, or to different names to separate them. A separate cluster also needs its own port. ${OWN_PORT_FIX}`,
     );
   };
   internals.serveReserved('project', ({ payload }) => (compare(payload), ownProject()), {
@@ -62,10 +63,21 @@ export function describeProject(workingDirectory: string): string {
   const folders = foldersAbove(workingDirectory);
   const root = folders.find(isRoot) ?? folders.find(folder => manifestOf(folder) !== undefined) ?? workingDirectory;
   const name = manifestOf(root)?.name;
-  return typeof name === 'string' ? `${name} in ${root}` : root;
+  // On Windows, editors and terminals spell the drive letter differently.
+  const path = root.replace(/^[a-z]:/, drive => drive.toUpperCase());
+  return typeof name === 'string' ? `${name} in ${path}` : path;
 }
 
 function isRoot(folder: string): boolean {
-  const hasMarker = ['.git', 'pnpm-workspace.yaml'].some(marker => existsSync(join(folder, marker)));
+  const hasMarker = ['.git', 'pnpm-workspace.yaml'].some(marker => isVisible(join(folder, marker)));
   return hasMarker || manifestOf(folder)?.workspaces !== undefined;
+}
+
+/** Under Node.js's permission model, `existsSync()` throws for a path that the process may not read. */
+function isVisible(path: string): boolean {
+  try {
+    return existsSync(path);
+  } catch {
+    return false;
+  }
 }
