@@ -46,7 +46,7 @@ export class ReadBarrier {
   /** Returns undefined if the reader need not wait. After the wait, it need not wait again. */
   wait(): Promise<void> | undefined {
     if (this.isOpen) return undefined;
-    if (this.caughtUp === undefined && this.mayHaveInput()) this.caughtUp = new Promise(this.startCatchUp);
+    if (this.caughtUp === undefined && this.mayHaveInput()) this.caughtUp = new Promise(this.awaitPoll);
     this.checks = (this.checks + 1) % CHECKS_PER_OPENING;
     if (this.caughtUp === undefined && this.checks === 0) this.open();
     return this.caughtUp;
@@ -79,6 +79,13 @@ export class ReadBarrier {
     this.recordCheck(now, workMs);
     return false;
   }
+
+  /** On Windows, a connection's next request can run after the sockets were polled. Only the next turn polls again. */
+  private readonly awaitPoll = (resolve: () => void): void => {
+    const needsNextTurn = this.socket.input === undefined && process.platform === 'win32';
+    if (needsNextTurn) this.network.endOfTurn(() => this.startCatchUp(resolve));
+    else this.startCatchUp(resolve);
+  };
 
   private readonly startCatchUp = (resolve: () => void): void => {
     this.network.endOfTurn(() => this.catchUp(resolve));

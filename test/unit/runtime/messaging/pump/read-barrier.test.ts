@@ -1,11 +1,11 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import {
   MAX_CATCH_UP_MS,
   ReadBarrier,
   UNCHECKED_WORK_MS,
 } from '../../../../../lib/runtime/messaging/pump/read-barrier.js';
 
-function setUp() {
+function setUp({ hasInput = true } = {}) {
   const loop = { now: 0, idle: 0, throttled: 0, isFlooded: false, turns: [], reactions: [] };
   const input = { isReadDue: false, peek: vi.fn<() => boolean>(() => false), read() {} };
   const barrier = new ReadBarrier(
@@ -15,7 +15,7 @@ function setUp() {
       idleTime: () => loop.idle,
       endOfTurn: turn => loop.turns.push(turn),
     },
-    { input },
+    hasInput ? { input } : {},
     { hasUnhandled: () => loop.isFlooded, handle() {}, afterReactions: each => loop.reactions.push(each) },
   );
   return { loop, input, barrier };
@@ -56,6 +56,20 @@ it('a socket that was reported readable delays a reader without being asked', ()
   input.isReadDue = true;
   expect(barrier.wait()).toBeInstanceOf(Promise);
   expect(input.peek).not.toHaveBeenCalled();
+});
+
+it.each([
+  ['linux', 1],
+  ['win32', 2],
+])('on %s, the reader of a plain socket waits for the end of %i turns', (platform, expected) => {
+  const stub = vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
+  onTestFinished(() => stub.mockRestore());
+  const { loop, barrier } = setUp({ hasInput: false });
+  barrier.arrivals = 0;
+  void barrier.wait();
+  let turns = 0;
+  for (; !barrier.isOpen; turns++) loop.turns.shift()();
+  expect(turns).toBe(expected);
 });
 
 it('a flood delays a reader for a limited time, and only once', async () => {
