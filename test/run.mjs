@@ -36,6 +36,8 @@ const SCRIPTS = {
     operations: [npm('build'), ['test/release/operations/run.sh']],
     kubernetes: [npm('build'), ['test/release/kubernetes/run.sh']],
     platforms: [npm('build'), ['test/release/platforms/run.sh']],
+    containers: [npm('build'), ['test/release/containers/run.sh']],
+    windows: [['test/release/windows/run.sh']],
     cluster: [npm('build'), tsc('test/programs/cluster'), node('dist/cluster/test/programs/cluster/main.js')],
     load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
     fleet: bench('fleet/check-crash.js'),
