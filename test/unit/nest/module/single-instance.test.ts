@@ -8,6 +8,7 @@ import { moduleOf } from '../applications.js';
 import { MemoryLogger } from '../memory-logger.js';
 
 const invalidate = app => app.get(GwyhCache).invalidate('price');
+const invalidateRows = (app, count) => Promise.all(Array.from({ length: count }, () => invalidate(app)));
 const emit = async app => void app.get(GwyhClientProxy).emit('mail', 1);
 
 /** Starts one application, writes, and stops it. Returns the codes of its warnings. */
@@ -33,7 +34,6 @@ it.each([
 });
 
 it('a single instance that invalidates each row of a large import draws no warning', async () => {
-  const invalidateRows = (app, count) => Promise.all(Array.from({ length: count }, () => invalidate(app)));
   async function importRows(app, network) {
     await invalidateRows(app, 70_000);
     await new Promise(resolve => network.schedule(network.now() + 1_000, resolve));
