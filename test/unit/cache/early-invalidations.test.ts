@@ -63,9 +63,6 @@ class Prices {
 
 /** Like an ORM, it runs hooks after the commit. */
 class Database {
-  /** While it says so, a transaction is a savepoint. */
-  queryRunner = { isTransactionActive: false };
-
   async transaction(work, { afterCommit } = {}) {
     await work();
     await afterCommit?.();
@@ -229,38 +226,21 @@ describe('the cost of a write method', () => {
 
 const nothing = async () => {};
 
-const emitProgress = (rows, intervalMs) => async () => {
-  for (let row = 0; row < rows; row++) {
-    await emit();
-    await cluster.network.run(intervalMs);
-  }
-};
-
 describe("an ORM's transaction", () => {
-  it.each([
-    { rows: 50, intervalMs: 0, early: 3 },
-    { rows: 45, intervalMs: 100, early: 7 },
-    { rows: 10, intervalMs: 1_000, early: 10 },
-  ])('sends few early invalidations before its commit: %j', async ({ rows, intervalMs, early }) => {
-    const work = emitProgress(rows, intervalMs);
-    expect(await costOf(() => writer.db.transaction(work))).toBe((await costOf(nothing)) + early);
-    await writer.db.transaction(async () => expect(await costOf(work)).toBe((await costOf(nothing)) + early));
+  it('sends the invalidations before each message, unless only the result names them', async () => {
+    const importRows = () =>
+      writer.db.transaction(async () => {
+        for (let row = 0; row < 20; row++) await emit();
+      });
+    expect([await costOf(importRows), await costOf(importRows, [])]).toEqual([21, 0]);
   });
 
-  it('sends no more of them with a savepoint for each row', async () => {
-    const { db } = writer;
-    async function importRows() {
-      db.queryRunner.isTransactionActive = true;
-      for (let row = 0; row < 20; row++) await db.transaction(emit);
-      db.queryRunner.isTransactionActive = false;
-    }
-    expect(await costOf(() => db.transaction(importRows))).toBe((await costOf(nothing)) + 3);
-  });
-
-  it('invalidates before each of a few messages, which may follow writes on another connection', async () => {
+  it('invalidates before each message, which may follow a write on another connection', async () => {
     await writer.prices.change(() =>
       writer.db.transaction(async () => {
-        for (let row = 0; row < 3; row++) {
+        for (let i = 0; i < 3; i++) await lastValueFrom(writer.client.send('check', 1));
+        for (let row = 0; row < 6; row++) {
+          await warm();
           price++;
           await emit();
           await cluster.settle();
