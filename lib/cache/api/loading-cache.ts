@@ -123,7 +123,7 @@ export class LoadingCache implements Subscriber, LoadParts {
         outcome = await this.loads.fallBack(entry, read, outcome);
       }
     }
-    scope.dependencies?.addOutcome(outcome, validFrom);
+    scope.dependencies?.addOutcome(outcome, validFrom, this.client.crashes);
     return valueOf(outcome, read.copy);
   }
 

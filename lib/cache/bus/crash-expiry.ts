@@ -5,9 +5,11 @@ const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 const MAX_SERIES = 16;
 
-interface Loaded {
+export interface Loaded {
   readonly since: Moment;
-  /** A value's age counts from the end of its load, as for a TTL. Otherwise a slow load would never be cached. */
+  /** A crash after this time puts the value in doubt. It is never before `since`, which is the default. */
+  readonly exposedAt?: number | undefined;
+  /** Counts from `exposedAt`. A value's age begins at the end of its load, or a slow load would never be cached. */
   readonly loadMs?: number | undefined;
 }
 
@@ -45,20 +47,31 @@ export class CrashExpiry {
     this.count ??= 0;
   }
 
-  isDoubted({ since, loadMs = 0 }: Loaded): boolean {
-    return since.at < this.lastAt && since.at + loadMs < this.clock.now() - this.ttlMs;
+  isDoubted({ since, exposedAt = since.at, loadMs = 0 }: Loaded): boolean {
+    return exposedAt < this.lastAt && exposedAt + loadMs < this.clock.now() - this.ttlMs;
+  }
+
+  /**
+   * What an entry of the cache `outer` inherits from a value of this one, if anything. Another cache may follow other
+   * crashes, or keep its values for longer. Their age alone would then expire each entry as soon as it is loaded.
+   */
+  inheritedBy(outer: CrashExpiry, value: Loaded): Loaded | undefined {
+    if (outer === this) return value;
+    const { since, exposedAt = since.at, loadMs = 0 } = value;
+    if (exposedAt >= this.lastAt) return undefined;
+    return { since, exposedAt, loadMs: loadMs + Math.max(0, this.ttlMs - outer.ttlMs) };
   }
 
   /** Whether the entry has expired at least `staleMs` ago. Ask this last, since it counts the entry if so. */
   hasExpired(entry: Loaded, staleMs = 0): boolean {
-    return entry.since.at < this.lastAt && this.countIfDue(entry, staleMs);
+    return (entry.exposedAt ?? entry.since.at) < this.lastAt && this.countIfDue(entry, staleMs);
   }
 
   private countIfDue(entry: Loaded, staleMs: number): boolean {
-    const { at, sequence } = entry.since;
-    const { firstAt } = this.series.find(({ lastAt }) => at < lastAt)!;
-    const loadedAt = at + (entry.loadMs ?? 0);
-    const expiresAt = Math.max(loadedAt + this.ttlMs, firstAt + this.ttlMs * ((sequence * GOLDEN_RATIO) % 1));
+    const { since, exposedAt = since.at, loadMs = 0 } = entry;
+    const { firstAt } = this.series.find(({ lastAt }) => exposedAt < lastAt)!;
+    const spreadAt = firstAt + this.ttlMs * ((since.sequence * GOLDEN_RATIO) % 1);
+    const expiresAt = Math.max(exposedAt + loadMs + this.ttlMs, spreadAt);
     if (this.clock.now() < expiresAt + staleMs) return false;
     if (!this.counted.has(entry)) this.count!++;
     this.counted.add(entry);

@@ -1,5 +1,6 @@
 import type { Invalidation } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
+import type { CrashExpiry, Loaded } from '../bus/crash-expiry.js';
 import { type Basis, mergeBases } from './basis.js';
 import type { LoadOutcome } from './outcome.js';
 
@@ -45,14 +46,20 @@ export class Dependencies {
   trustedUntil = Infinity;
   /** The earliest recheck of one of the values. */
   recheckAt = Infinity;
-  /** The earliest start and the earliest end of the values' loads, on the node's clock. */
+  /** The earliest start of the values' loads, on the node's clock. */
   oldestAt = Infinity;
-  oldestEndAt = Infinity;
+  /** The earliest start and the earliest end of the loads whose doubt after a crash is inherited. */
+  exposedAt = Infinity;
+  exposedEndAt = Infinity;
   /** The loads that the values were built from, by key. Undefined without `distribute`, and once one is not known. */
   bases: Map<string, Basis> | undefined;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
 
-  constructor(private readonly start: Moment) {}
+  /** @param crashes belongs to the loader's cache. */
+  constructor(
+    private readonly start: Moment,
+    private readonly crashes: CrashExpiry,
+  ) {}
 
   add(tags: readonly string[], sequence: number): void {
     if (this.state !== 'collecting') return;
@@ -64,12 +71,15 @@ export class Dependencies {
     this.state = 'overflowed';
   }
 
-  addOutcome({ tags, bases, trustedUntil, recheckAt, since, loadMs = 0 }: LoadOutcome, sequence: number): void {
+  /** @param crashes belongs to the cache that was read. */
+  addOutcome(outcome: LoadOutcome, sequence: number, crashes: CrashExpiry): void {
+    const { tags, bases, trustedUntil, recheckAt, since } = outcome;
     this.add(tags, sequence);
     this.trustedUntil = Math.min(this.trustedUntil, trustedUntil);
     this.recheckAt = Math.min(this.recheckAt, recheckAt);
     this.oldestAt = Math.min(this.oldestAt, since.at);
-    this.oldestEndAt = Math.min(this.oldestEndAt, since.at + loadMs);
+    const inherited = crashes.inheritedBy(this.crashes, outcome);
+    if (inherited !== undefined) this.addExposure(inherited);
     if (bases === undefined) this.bases = undefined;
     for (const basis of bases ?? []) {
       const key = basis.tags[0]!;
@@ -83,5 +93,10 @@ export class Dependencies {
     this.state = 'ended';
     this.bases = undefined;
     this.tags.clear();
+  }
+
+  private addExposure({ since, exposedAt = since.at, loadMs = 0 }: Loaded): void {
+    this.exposedAt = Math.min(this.exposedAt, exposedAt);
+    this.exposedEndAt = Math.min(this.exposedEndAt, exposedAt + loadMs);
   }
 }

@@ -128,6 +128,7 @@ export class EntryStore {
       ownTagCount,
       bases: outcome.bases,
       since,
+      exposedAt: outcome.exposedAt,
       loadMs: outcome.loadMs,
       trustedUntil,
       recheckAt,

@@ -16,7 +16,8 @@ export interface LoadOutcome {
   readonly bases?: readonly Basis[];
   /** The start of the load, or of its transaction. The value holds all that was invalidated before. */
   readonly since: Moment;
-  /** How long its load took, together with that of the oldest value that it was built from. */
+  /** `CrashExpiry` explains these two. They include the loads that the value was built from. */
+  readonly exposedAt?: number | undefined;
   readonly loadMs?: number | undefined;
   /** The end of `sourceLagMs` on the node's clock, or Infinity. After it, the value counts as invalidated. */
   readonly trustedUntil: number;

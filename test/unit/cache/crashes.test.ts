@@ -132,6 +132,39 @@ it('a load that takes longer than crashTtlMs, and what is built on it, is cached
   expect(await read()).toEqual(['new', undefined]);
 });
 
+describe('pages that read a second cache after a crash', () => {
+  async function startPages(innerOptions, writerService) {
+    const { cluster, reader, writer, pass } = await start({}, writerService);
+    const inner = new GwyhCache(reader.node, { ttlMs: Infinity, ...innerOptions });
+    const readPage = (key, rate) => cluster.outcome(reader.cache.wrap(key, () => inner.wrap('rate', () => rate)));
+    void writer.cache.invalidate('x');
+    await readPage('page', 'old');
+    return { pages: reader.cache, writer, pass, readPage };
+  }
+
+  it.each([
+    ['follows no crash', { crashTtlMs: Infinity }, 'shop'],
+    ['has a longer crashTtlMs', { crashTtlMs: '1h' }, 'shop'],
+    ['has a namespace in which the writer never wrote', { namespace: 'rates' }, 'admin'],
+  ])('are cached if that cache %s', async (_, innerOptions, writerService) => {
+    const { pages, writer, pass, readPage } = await startPages(innerOptions, writerService);
+    await pass(1_000);
+    writer.crash();
+    await pass(50_000);
+    for (let i = 0; i < 10; i++) expect(await readPage('page', 'new')).toBe('old');
+    expect(pages.stats().loads).toBe(2);
+  });
+
+  it('expire with a value that is in doubt', async () => {
+    const { writer, pass, readPage } = await startPages({});
+    writer.crash();
+    await pass(25_000);
+    expect(await readPage('later page', 'new')).toBe('old');
+    await pass(25_000);
+    expect(await readPage('later page', 'new')).toBe('new');
+  });
+});
+
 it('repeated crashes expire no entry before it is as old as crashTtlMs', async () => {
   const { add, reader, pass, read } = await start();
   for (let i = 0; i < 7; i++) {
