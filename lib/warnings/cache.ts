@@ -100,7 +100,7 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   },
   GWYH_CACHE_LOAD_SLOW: {
     cause: 'A loader has run for longer than `maxLoadMs`, so another load of the same key was started.',
-    remedy: 'Make the loader faster, and set `loadTimeoutMs` to limit how long callers wait.',
+    remedy: 'Make the loader faster, or raise `maxLoadMs`. Set `loadTimeoutMs` to limit how long callers wait.',
   },
   GWYH_CACHE_LOAD_TIMEOUT: {
     cause: 'A loader did not finish within `loadTimeoutMs`.',

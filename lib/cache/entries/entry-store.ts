@@ -4,6 +4,7 @@ import { estimateBytes } from '../base/estimate-bytes.js';
 import { releaseTime } from '../base/expiring-table.js';
 import { HeapWarning } from '../base/heap-warning.js';
 import type { Invalidation } from '../base/invalidation.js';
+import type { Moment } from '../base/moment.js';
 import type { BusClient } from '../bus/bus-client.js';
 import type { NamedKey } from '../bus/key-warnings.js';
 import type { DropReason, UnstoredReason } from '../bus/uncached-log.js';
@@ -63,9 +64,13 @@ export class EntryStore {
     return isFresh && !this.recent.hasTagSince(entry.since.sequence, [keyTag(id), ...entry.tags]);
   }
 
+  /** Whether the slot has a value whose load began no earlier than `since`. */
+  holdsValueSince(slot: string, since: Moment): boolean {
+    return (this.table.peek(slot)?.since.sequence ?? 0) >= since.sequence;
+  }
+
   setIfStillValid(id: string, entry: Entry): void {
-    const isNewest = entry.since.sequence > (this.table.peek(slotOfId(id))?.since.sequence ?? 0);
-    if (!isNewest) this.discard('duplicate', { id });
+    if (this.holdsValueSince(slotOfId(id), entry.since)) this.discard('duplicate', { id });
     else if (this.isStillValid(id, entry)) this.set(id, entry);
     else this.discard('transaction', { id });
   }

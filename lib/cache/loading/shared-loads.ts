@@ -21,13 +21,19 @@ interface Row {
   readonly load: Load;
   /** The tags that are known before the load. */
   readonly tags: readonly string[];
-  /** Shared with the timed-out loads that this one repeats. The first of them to end is stored. */
-  readonly series: symbol;
+  readonly series: Series;
+}
+
+/** A load, and those that have repeated it because it took too long. At most one of their values is stored. */
+interface Series {
+  running: number;
+  /** The sequence number of the latest load that has returned a value, whether or not that was stored. */
+  latestValue: number;
 }
 
 /** The loads that concurrent readers share, and whose values are stored at once. None runs in a transaction. */
 export class SharedLoads {
-  /** The newest load of each key, until it is invalidated. */
+  /** The newest load of each key, until it is invalidated or its series ends. */
   private readonly rows: TaggedTable<Row>;
   private readonly limit: LoadLimit;
   private readonly pauses = new RefreshPauses();
@@ -141,15 +147,19 @@ export class SharedLoads {
   /** The load that a reader may join. */
   private findRunning(id: string): Load | undefined {
     const load = this.rows.get(id)?.load;
-    if (load?.outcome === undefined || load.hasTimedOut || load.isInLostRace) return undefined;
+    if (load?.outcome === undefined || load.hasTimedOut || load.hasEnded || load.isInLostRace) return undefined;
+    if (!this.isOverdue(load)) return load;
     const { maxLoadMs } = this.entries.settings;
-    if (performance.now() < load.startedAt + maxLoadMs) return load;
     this.parts.client.warn(
       'GWYH_CACHE_LOAD_SLOW',
-      `The load of the cache key ${quoteKey(load.read.key)} has run for over ${maxLoadMs} ms, so another one ` +
-        'starts. Its callers are still waiting. Set "loadTimeoutMs" to limit how long they wait.',
+      `The load of the cache key ${quoteKey(load.read.key)} has run for over ${maxLoadMs} ms ("maxLoadMs"), so ` +
+        'another one starts. Its callers are still waiting. Set "loadTimeoutMs" to limit how long they wait.',
     );
     return undefined;
+  }
+
+  private isOverdue(load: Load): boolean {
+    return performance.now() >= load.startedAt + this.entries.settings.maxLoadMs;
   }
 
   /** Whether a load that others share may start at once. */
@@ -168,21 +178,34 @@ export class SharedLoads {
 
   private startLoad(read: Read, scope: Scope, fetch?: Fetch): Promise<LoadOutcome> {
     const { id, tags } = read;
-    const previous = this.rows.peek(id);
-    // The table watches only the tags of the newest load.
-    const isRepeat = previous?.load.hasTimedOut === true && areEqual(previous.tags, tags);
     const load = new Load(this.parts, read, scope);
-    const row: Row = { load, tags, series: isRepeat ? previous.series : Symbol() };
+    const row: Row = { load, tags, series: this.seriesFor(read) };
+    row.series.running++;
     this.rows.set(id, row);
-    const outcome = load.start({ onValue: value => this.store(row, value), onEnd: () => this.forget(load) }, fetch);
+    const outcome = load.start({ onValue: value => this.store(row, value), onEnd: () => this.forget(row) }, fetch);
     this.limit.add(load, outcome);
     return outcome;
   }
 
+  private seriesFor({ id, tags }: Read): Series {
+    const previous = this.rows.peek(id);
+    // The table watches only the tags of the newest load.
+    if (previous !== undefined && areEqual(previous.tags, tags)) {
+      const { load, series } = previous;
+      if (load.hasTimedOut || load.hasEnded || this.isOverdue(load)) return series;
+    }
+    return { running: 0, latestValue: 0 };
+  }
+
   private store(row: Row, outcome: LoadOutcome): void {
-    const { read, isInLostRace, invalidatedTag } = row.load;
-    if (isInLostRace) return this.entries.discard('duplicate', read);
-    if (!this.isCurrent(row)) return this.entries.discard('overtaken', read);
+    const { series } = row;
+    const { read, since, isInLostRace, invalidatedTag } = row.load;
+    if (isInLostRace || since.sequence < series.latestValue) return this.entries.discard('duplicate', read);
+    if (!this.isCurrent(row)) return this.entries.discard(series.latestValue > 0 ? 'duplicate' : 'overtaken', read);
+    series.latestValue = since.sequence;
+    // A transaction may have stored a much later value.
+    const isSuperseded = this.entries.holdsValueSince(read.slot, since) && this.isOverdue(row.load);
+    if (isSuperseded) return this.entries.discard('duplicate', read);
     // A stale entry is older than this value, whether or not the value is stored.
     this.entries.table.delete(read.slot);
     if (outcome.value === undefined) return this.parts.client.uncached.recordUnstored('undefined', read);
@@ -196,8 +219,10 @@ export class SharedLoads {
     row.load.offer(outcome.value, entry);
   }
 
-  private forget(load: Load): void {
-    if (this.rows.peek(load.read.id)?.load === load) this.rows.delete(load.read.id);
+  /** The row of a failed load stays for the earlier loads of its series, which may still succeed. */
+  private forget(row: Row): void {
+    row.series.running--;
+    if (row.series.running === 0 && this.isCurrent(row)) this.rows.delete(row.load.read.id);
   }
 
   /** The race guard: an invalidation removes a load from the table, since it may have read the old value. */

@@ -158,6 +158,54 @@ describe('loadTimeoutMs', () => {
   });
 });
 
+describe('a load that outlasts maxLoadMs', () => {
+  async function startTwo() {
+    const lab = await start();
+    const finishFirst = await startLoad(lab.a, 'k', { tags: ['t'] });
+    await pass(60_000);
+    return { ...lab, finishFirst, finishSecond: await startLoad(lab.a, 'k', { tags: ['t'] }) };
+  }
+  const fail = finish => expect(finish(Promise.reject(new Error('busy')))).rejects.toThrow('busy');
+
+  it('is cached', async () => {
+    const { a, finishFirst, warnings } = await startTwo();
+    await finishFirst('first');
+    expect(a.has('k')).toBe(true);
+    expect(warnings).toEqual([expect.stringContaining('"maxLoadMs"')]);
+  });
+
+  it('is cached although its repeats have failed, whose errors no later read gets', async () => {
+    const { a, finishFirst, finishSecond } = await startTwo();
+    await fail(finishSecond);
+    await fail(await startLoad(a, 'k', { tags: ['t'] }));
+    await finishFirst('first');
+    expect(await read(a, 'unused')).toBe('first');
+  });
+
+  it.each(INVALIDATIONS)('is not cached after %s', async (_name, invalidate) => {
+    const lab = await startTwo();
+    await invalidate(lab);
+    lab.network.advance(200);
+    await startLoad(lab.a, 'k', { tags: ['t'] });
+    await lab.finishFirst('first');
+    expect(lab.a.has('k')).toBe(false);
+  });
+
+  it.each(['second', undefined])('does not replace the later result %s', async value => {
+    const { a, finishFirst, finishSecond } = await startTwo();
+    await finishSecond(value);
+    await finishFirst('first');
+    expect(await read(a, undefined)).toBe(value);
+  });
+
+  it('does not replace the later result of a transaction', async () => {
+    const { a, finishFirst } = await startTwo();
+    await a.transaction(() => read(a, 'later'));
+    await finishFirst('first');
+    expect(await read(a, 'unused')).toBe('later');
+  });
+});
+
 describe('sourceLagMs', () => {
   it.each(INVALIDATIONS)(
     'keeps a value that was loaded soon after %s until the lag ends',
