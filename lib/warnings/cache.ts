@@ -63,8 +63,8 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   },
   GWYH_CACHE_MEMORY_HIGH: {
     cause:
-      "A cache has no `maxBytes`, and a sample shows that its entries take a quarter of Node.js's heap limit. The " +
-      'process may run out of memory before the cache reaches `maxEntries`.',
+      "A cache has no `maxBytes`, and a sample shows that its entries take a quarter of Node.js's heap limit, or " +
+      "of the container's memory limit. The process may run out of memory before the cache reaches `maxEntries`.",
     remedy: "Set `maxBytes`, for example to `'64MiB'`.",
     see: 'cache.md#size',
   },

@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { type CacheSettings, maxLoads, parseShare } from '../base/cache-options.js';
+import { type CacheSettings, maxRemembered, parseShare } from '../base/cache-options.js';
 import { ALL, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
 import { nextSequence } from '../base/moment.js';
 import { NameCheck } from '../base/name-check.js';
@@ -47,7 +47,7 @@ export class LoadingCache implements Subscriber, LoadParts {
     this.client = new BusClient(node, settings, this);
     this.hangWarning = new HangWarning(node, this.client);
     this.names = new NameCheck(settings.logger);
-    this.recent = new RecentInvalidations(node.clock, maxLoads(settings), settings.commitLagMs);
+    this.recent = new RecentInvalidations(node.clock, maxRemembered(settings), settings.commitLagMs);
     this.entries = new EntryStore(settings, node, this.client, this.recent, this.counters);
     this.ownLoads = new OwnLoads(this, this.entries);
     this.loads = new SharedLoads(this, this.entries, this.ownLoads, (read, scope) =>

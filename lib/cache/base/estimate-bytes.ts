@@ -2,6 +2,9 @@
 const SLOT_BYTES = 8;
 const HEADER_BYTES = 24;
 
+/** One such character makes V8 store the whole string with two bytes for each. */
+const BEYOND_LATIN1 = /[\u0100-\uffff]/;
+
 /** A Set throws beyond this size. */
 const MAX_OBJECTS = 2 ** 24;
 
@@ -18,7 +21,8 @@ export function estimateBytes(value: unknown, limit: number, counted?: Set<objec
   const count = (part: unknown): void => {
     bytes += SLOT_BYTES;
     if (typeof part === 'string') {
-      bytes += HEADER_BYTES + (part.length > limit ? part.length : Buffer.byteLength(part));
+      const isWide = part.length <= limit && BEYOND_LATIN1.test(part);
+      bytes += HEADER_BYTES + (isWide ? 2 : 1) * part.length;
     } else if (typeof part === 'object' && part !== null && !(counted ?? objects).has(part)) {
       objects.add(part);
       counted?.add(part);

@@ -5,7 +5,7 @@ import type { Tagged, TaggedTable } from './tagged-table.js';
 
 const MIB = 2 ** 20;
 
-/** The part of the heap limit that the entries may take. The limit includes the young generation, where none stays. */
+/** The part of the memory limit that the entries may take. A heap limit includes the young generation, where none stays. */
 const HEAP_SHARE = 1 / 4;
 
 /** No usable heap limit is reached below this size. The limit is not read until then, because on Bun that walks the heap. */
@@ -58,15 +58,17 @@ export class HeapWarning<Row extends Tagged> {
     if (hasGrown) this.sampledSize = size;
     // A full cache changes only by its newest entries, and walking all would make each miss a tenth slower.
     if (!hasGrown && this.estimateTotal(this.threshold, 'newest') < this.threshold) return;
-    if (this.estimateTotal(this.threshold) >= this.threshold) this.compareWithHeap();
+    if (this.estimateTotal(this.threshold) >= this.threshold) this.compareWithLimit();
   }
 
-  private compareWithHeap(): void {
-    const { used_heap_size: used, external_memory: external, heap_size_limit: limit } = getHeapStatistics();
+  private compareWithLimit(): void {
+    const { used_heap_size: used, external_memory: external, heap_size_limit: heapLimit } = getHeapStatistics();
+    // Without a container's limit, this is 0, undefined or huge, depending on the runtime.
+    const limit = Math.min(heapLimit, process.constrainedMemory?.() || Infinity);
     const estimate = this.estimateTotal(HEAP_SHARE * limit);
     // The estimate counts a string once for each entry that shares it.
     const bytes = Math.min(estimate, used + external);
-    if (bytes >= HEAP_SHARE * limit) this.warn(bytes, limit);
+    if (bytes >= HEAP_SHARE * limit) this.warn(bytes, limit, limit < heapLimit ? "container's memory" : 'heap');
     else this.threshold = estimate < HEAP_SHARE * limit ? HEAP_SHARE * limit : GROWTH * estimate;
   }
 
@@ -110,11 +112,11 @@ export class HeapWarning<Row extends Tagged> {
     return values;
   }
 
-  private warn(bytes: number, limit: number): void {
+  private warn(bytes: number, limit: number, limitName: string): void {
     this.isWatching = false;
     this.logger.warn(
       'GWYH_CACHE_MEMORY_HIGH',
-      `The cache's ${this.table.size} entries take about ${Math.round(bytes / MIB)} MiB, and the heap limit is ` +
+      `The cache's ${this.table.size} entries take about ${Math.round(bytes / MIB)} MiB, and the ${limitName} limit is ` +
         `${Math.round(limit / MIB)} MiB. Nothing limits their size, so the process may run out of memory. ` +
         'Set "maxBytes", for example to "64MiB".',
     );

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import { UNKNOWN_SERVICE } from '../../runtime/index.js';
 import { cacheInternalsOf } from '../../runtime/internal.js';
-import { maxLoads } from '../base/cache-options.js';
+import { maxRemembered } from '../base/cache-options.js';
 import { CACHE_NAMESPACE } from '../base/invalidation.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import type { Read } from '../entries/read.js';
@@ -47,7 +47,7 @@ export class Distribution implements FetchParts {
     this.codec = new ValueCodec(settings.classes, this.maxOfferBytes);
     this.validity = new Validity(client, recent, settings.partitionTtlMs);
     this.unshared = new UnsharedLog(client.bus.totals.cache.unshared, client.keyWarnings);
-    this.localIds = new LRUCache({ maxSize: maxLoads(settings), sizeCalculation: () => 1 });
+    this.localIds = new LRUCache({ maxSize: maxRemembered(settings), sizeCalculation: () => 1 });
     this.home = new Home(node, client, entries);
     this.stopServing = isFirst ? this.serve(requestName) : undefined;
     const isNamed = cacheInternalsOf(node).kind === 'node' && node.instance.service !== UNKNOWN_SERVICE;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type GwyhNode, optionParsers } from '../../runtime/index.js';
 import { BusClient } from '../bus/bus-client.js';
-import { type KeyvSettings, maxLoads } from '../base/cache-options.js';
+import { type KeyvSettings, maxRemembered } from '../base/cache-options.js';
 import { Counters, type GwyhCacheStats, statsOf } from '../base/cache-stats.js';
 import type { FlushReason } from '../bus/flush-log.js';
 import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
@@ -92,8 +92,8 @@ export class KeyvEntries implements Subscriber {
   ) {
     const { maxEntries, maxBytes } = settings;
     this.entries = new ExpiringTable({ maxEntries, maxBytes, node, now: () => Date.now() });
-    this.fills = new TaggedTable(maxLoads(settings));
-    this.changes = new RecentChanges(maxLoads(settings), settings.sharedStoreLagMs);
+    this.fills = new TaggedTable(maxRemembered(settings));
+    this.changes = new RecentChanges(maxRemembered(settings), settings.sharedStoreLagMs);
     this.logger = settings.logger;
     this.client = new BusClient(node, settings, this);
     this.names = new NameCheck(settings.logger);
@@ -249,11 +249,11 @@ export class KeyvEntries implements Subscriber {
     return this.entries.ids(kind);
   }
 
-  /** Keyv passes on a TTL that is a string, as ConfigService returns it. */
-  parseTtl(ttl: number | string | undefined): number | undefined {
-    if (typeof ttl !== 'string') return ttl;
-    if (ttl.trim() === '') return undefined;
-    if (Number(ttl) === 0) return 0;
+  /** Keyv passes on any TTL, such as a string from ConfigService, or NaN from a field that is missing. */
+  parseTtl(ttl: unknown): number | undefined {
+    if (typeof ttl === 'number' && !Number.isNaN(ttl)) return ttl;
+    if (ttl === undefined || ttl === null) return undefined;
+    if (typeof ttl === 'string' && Number(ttl) === 0) return ttl.trim() === '' ? undefined : 0;
     try {
       return optionParsers.lifetime(ttl, 'ttl');
     } catch (error) {

@@ -17,6 +17,26 @@ const WRITES = [['del', 'k'], ['mdel', ['k']], ['set', 'k', 'new'], ['mset', [{ 
 
 afterEach(() => vi.useRealTimers());
 
+it.each([
+  [Number.NaN, false],
+  [{ ttl: 60 }, false],
+  ['soon', false],
+  [60_000, true],
+  ['1m', true],
+  [0, true],
+  [Infinity, true],
+  [null, true],
+])('a value with the TTL %s is cached: %s, and replaces the old one everywhere', async (ttl, isValid) => {
+  const warnings = [];
+  const { a, b, settle } = await start({ logger: { warn: line => warnings.push(line) } });
+  await Promise.all([a.set('k', 'old'), b.set('k', 'old')]);
+  await settle();
+  await a.set('k', 'new', ttl);
+  await settle();
+  expect([await a.get('k'), await b.get('k')]).toEqual([isValid ? 'new' : undefined, undefined]);
+  expect(warnings).toEqual(isValid ? [] : [expect.stringContaining('GWYH_KEYV_TTL_INVALID')]);
+});
+
 it.each(WRITES)('%s() drops the copies and running fills of other instances', async (method, ...args) => {
   const { a, b, settle } = await start();
   await b.set('k', 'old');

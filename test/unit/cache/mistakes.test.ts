@@ -213,6 +213,19 @@ describe('entries without maxBytes', () => {
     expect(warnings).toEqual([warning(CODE)]);
   });
 
+  it.each([
+    [2e7, [warning(CODE, "container's memory limit is 19 MiB")]],
+    [0, []],
+    [2 ** 64, []],
+  ])("heed a container's limit of %d bytes", async (limit, expected) => {
+    const { a, warnings } = await startPair({ maxEntries: 90 });
+    fakeHeap(1e7);
+    const spy = vi.spyOn(process, 'constrainedMemory').mockReturnValue(limit);
+    onTestFinished(() => spy.mockRestore());
+    for (let i = 0; i < 300; i++) await a.wrap(`${i}`, longText);
+    expect(warnings).toEqual(expected);
+  });
+
   it('draw the warning if large values replace small ones in a full cache', async () => {
     const { a, warnings } = await startPair({ maxEntries: 200 });
     fakeHeap(2e7);
