@@ -1,8 +1,7 @@
 import { cacheInternalsOf } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
-
-const MAX_REMEMBERED = 1_024;
+import { createMemberTable } from '../base/member-table.js';
 
 /** A member that closes usually leaves within about a second. One that is merely busy delays its error by this, ms. */
 const LEAVE_MS = 2_000;
@@ -10,14 +9,10 @@ const POLL_MS = 25;
 
 /** The members that have lately left gracefully, as opposed to those that were reported down. */
 export class Departures {
-  /** Oldest first. */
-  private readonly left = new Set<MemberId>();
+  private readonly left = createMemberTable<true>();
 
   constructor(private readonly node: GwyhNode) {
-    cacheInternalsOf(node).onLeave(id => {
-      this.left.add(id);
-      if (this.left.size > MAX_REMEMBERED) this.left.delete(this.left.values().next().value!);
-    });
+    cacheInternalsOf(node).onLeave(id => this.left.set(id, true));
   }
 
   hasLeft(id: MemberId): boolean {

@@ -1,9 +1,7 @@
-import { LRUCache } from 'lru-cache';
 import type { CacheInternals, SilentDeparture } from '../../runtime/internal.js';
 import { type CacheTopic, type Invalidation, type MemberId, outerPathOf } from '../base/invalidation.js';
+import { createMemberTable } from '../base/member-table.js';
 import type { Subscriber } from './subscriber.js';
-
-const MAX_WRITERS = 1_024;
 
 /** A member that has invalidated in more namespaces counts for all. */
 const MAX_PATHS = 16;
@@ -15,9 +13,14 @@ interface Writer extends Record<CacheTopic, Set<string | undefined>> {
 
 /** Remembers where each member has invalidated. */
 export class Writers {
-  private readonly writers = new LRUCache<MemberId, Writer>({ max: MAX_WRITERS });
+  private readonly writers = createMemberTable<Writer>();
 
-  constructor(private readonly internals: CacheInternals) {}
+  constructor(private readonly internals: CacheInternals) {
+    // Otherwise deploys would push out a member that rarely writes. A kill after an announced end also comes as a leave.
+    internals.onLeave(id => {
+      if (!this.writers.peek(id)?.hasWrittenWhileEnding) this.writers.delete(id);
+    });
+  }
 
   record(from: MemberId, topic: CacheTopic, invalidation: Invalidation): void {
     if (!this.writers.has(from))

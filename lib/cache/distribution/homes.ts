@@ -1,13 +1,12 @@
-import { LRUCache } from 'lru-cache';
 import type { GwyhNode } from '../../runtime/index.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
+import { createMemberTable } from '../base/member-table.js';
 import { type Answer, decodePacket, encodePacket, type FetchQuestion, type Packet } from './messages.js';
 
 /** What a silent home costs a reader, ms. */
 const ANSWER_TIMEOUT_MS = 100;
 /** How long such a home is not asked, ms. */
 const AVOID_MS = 5_000;
-const MAX_AVOIDED = 1_000;
 
 /** The timeout of a request that holds no reader up, ms. */
 const BACKGROUND_TIMEOUT_MS = 1_000;
@@ -19,7 +18,7 @@ type Purpose = 'race' | 'other';
 
 /** Sends requests to the homes of keys. */
 export class Homes {
-  private readonly avoidedUntil = new LRUCache<MemberId, number>({ max: MAX_AVOIDED });
+  private readonly avoidedUntil = createMemberTable<number>();
   /** Races are counted apart, because they can last long, and must not keep new misses from asking. */
   private readonly openRequests = { race: 0, other: 0 };
 
