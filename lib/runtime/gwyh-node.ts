@@ -519,6 +519,7 @@ export class GwyhNode {
 
   private async shut(): Promise<void> {
     const { running, starting } = this;
+    if (running !== undefined) this.parts.listeners.end.emit('closing');
     this.state = 'closed';
     running?.beginClose();
     // Yield so that `closing` is set before a listener can call `close()` again.

@@ -104,6 +104,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     onPartition: () => doNothing,
     onLeave: listener => mock.on('left', ({ id }) => listener(id)),
     onSilentDeparture: () => doNothing,
+    onEnd: () => doNothing,
     trackGaps: doNothing,
     setBeforeMessage: doNothing,
     whenInputHandled: doNothing,

@@ -84,6 +84,13 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
     remedy: 'To receive this failure as an error, invalidate after the commit or inside `cache.transaction()`.',
     see: '../guarantees.md#confirmation',
   },
+  GWYH_CACHE_WRITE_UNFINISHED: {
+    cause:
+      'The instance left the cluster while a method with `keysOf` or `tagsOf` was running, such as a scheduled job. ' +
+      'Other instances may serve the rows that it has changed until those expire.',
+    remedy: 'Await the method in a shutdown hook, or name its entries with `keys` or `tags`.',
+    see: 'cache.md#writes-during-a-shutdown',
+  },
   GWYH_CACHE_FLUSHED: {
     cause: 'The instance emptied its cache, because it may have missed an invalidation. The message gives the reason.',
     remedy:

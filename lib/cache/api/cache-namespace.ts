@@ -103,10 +103,18 @@ export interface Write {
   end(): void;
 }
 
-/** If the method's result names further keys or tags, any entry may be among those. */
+interface WriteTargets {
+  readonly keys: readonly string[];
+  readonly tags: readonly string[];
+  /** If the method's result names further keys or tags, any entry may be among those. */
+  readonly resultNamesMore: boolean;
+}
+
+/** @param label names the method in messages. */
 export function beginWrite(
   cache: GwyhCacheNamespace,
-  { keys, tags, resultNamesMore }: { keys: readonly string[]; tags: readonly string[]; resultNamesMore: boolean },
+  label: string,
+  { keys, tags, resultNamesMore }: WriteTargets,
 ): Write {
   const writer = storageOf(cache)?.writer;
   if (writer === undefined) return { run: method => method(), end() {} };
@@ -114,5 +122,13 @@ export function beginWrite(
     [...new Set(names)].map(name => ({ kind, id: idOf(cache['path'], name) }));
   const known = [...invalidationsOf('key', keys), ...invalidationsOf('tag', tags)];
   const early = known.length > 0 ? writer.prepareEarly(known) : undefined;
-  return { run: method => writer.write(resultNamesMore ? [ALL] : known, early, method), end: () => early?.close() };
+  const open = { listOwed: () => known, incompleteMethod: resultNamesMore ? label : undefined };
+  writer.openWrites.add(open);
+  return {
+    run: method => writer.write(resultNamesMore ? [ALL] : known, early, method),
+    end() {
+      early?.close();
+      writer.openWrites.delete(open);
+    },
+  };
 }

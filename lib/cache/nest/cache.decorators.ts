@@ -143,7 +143,8 @@ export function GwyhCached<Args extends unknown[] = any[]>(
  * Invalidates keys and tags on all instances after a method has ended, also if it throws: it may have written by then.
  * The method's promise waits for that, as for `invalidate()`. Within the method, a read of those keys or tags calls its
  * loader, and gets a value of its own. With `keysOf` or `tagsOf`, every read does. If the method sends a message, such
- * as an event, its `keys` and `tags` are also invalidated ahead of that message.
+ * as an event, its `keys` and `tags` are also invalidated ahead of that message. A shutdown during the method
+ * invalidates them too.
  *
  * ```ts
  * @GwyhInvalidates({ keys: (id: string) => [`price:${id}`] })
@@ -170,7 +171,7 @@ export function GwyhInvalidates<Args extends unknown[] = any[]>(
     // These come first, so that nothing is written that could not be invalidated.
     let callKeys = namesOf(keys, 'keys()', call);
     let callTags = namesOf(tags, 'tags()', call);
-    const write = beginWrite(call.cache, { keys: callKeys, tags: callTags, resultNamesMore });
+    const write = beginWrite(call.cache, call.label, { keys: callKeys, tags: callTags, resultNamesMore });
     const invalidate = (): Promise<unknown> => {
       write.end();
       return Promise.all([

@@ -2,6 +2,7 @@ import type { InvalidateSettings } from '../base/cache-options.js';
 import { ALL, type Invalidation } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
 import type { EntryStore } from '../entries/entry-store.js';
+import type { OpenWrite } from './open-writes.js';
 import { PendingEntries } from './pending-entries.js';
 import { HiddenReads } from './hidden-reads.js';
 import { type Repeat, Repeats } from './repeats.js';
@@ -19,7 +20,7 @@ export interface TransactionTraits {
 }
 
 /** What the caches of a node remember of a database transaction until it ends. */
-export class Transaction {
+export class Transaction implements OpenWrite {
   /** A snapshot is as old as the outermost transaction. */
   readonly start: Moment;
   /** The same on `performance.now()`. */
@@ -84,6 +85,10 @@ export class Transaction {
     this.noteWrite();
     if (this.repeats.size >= MAX_REPEATS) this.overflow();
     this.repeats.add(this.hasOverflowed ? ALL : invalidation, settings);
+  }
+
+  listOwed(): Invalidation[] {
+    return this.repeats.list().map(([invalidation]) => invalidation);
   }
 
   /** Stores what was loaded, or passes it to the outer transaction. Returns the invalidations to send again. */

@@ -7,7 +7,7 @@ import type { ServiceTarget } from '../groups/services/service-emitter.js';
 import type { Patterns } from '../routing/directory/interest.js';
 import type { GroupListener, GroupPattern } from '../routing/directory/own-groups.js';
 import type { GapListener } from '../preambles/gaps.js';
-import type { BroadcastOptions } from '../listeners/node-listeners.js';
+import type { BroadcastOptions, EndStage } from '../listeners/node-listeners.js';
 import type { BeforeMessage, GapTracking } from '../preambles/preambles.js';
 import type { JoinState } from '../members/join-state.js';
 import type { SilentDeparture } from '../members/silent-departures.js';
@@ -117,7 +117,10 @@ export interface CacheInternals extends SharedInternals {
   readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
   /** Undefined until the node has started. */
   readonly connectivity:
-    | Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing' | 'departures' | 'isEnding'>
+    | Pick<
+        Connectivity,
+        'isPartitioned' | 'partitionedUntil' | 'missing' | 'departures' | 'isEnding' | 'mayHaveInstances'
+      >
     | undefined;
   /** Whether the node has announced its end. */
   readonly isEnding: boolean;
@@ -138,6 +141,8 @@ export interface CacheInternals extends SharedInternals {
   onLeave(listener: (id: NodeId) => void): () => void;
   /** See `SilentDepartures`. Returns a function that removes the listener. */
   onSilentDeparture(listener: (departure: SilentDeparture) => void): () => void;
+  /** Calls the listener while this node can still send. Returns a function that removes it. */
+  onEnd(listener: (stage: EndStage) => void): () => void;
   /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined;
   /** Sets what runs before each event, request, reply and message of a channel, in the async context of its sender. */

@@ -9,7 +9,7 @@ import type { GroupListener, GroupPattern } from '../routing/directory/own-group
 import type { SilentDeparture } from '../members/silent-departures.js';
 import { channelIdOf } from '../messaging/channels/channel.js';
 import type { GapListener } from '../preambles/gaps.js';
-import type { BroadcastOptions } from '../listeners/node-listeners.js';
+import type { BroadcastOptions, EndStage } from '../listeners/node-listeners.js';
 import type { BeforeMessage, GapTracking } from '../preambles/preambles.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import { NO_BYTES } from '../messaging/messages.js';
@@ -128,11 +128,13 @@ export class OwnInternals implements NodeInternals {
   }
 
   announceEnd(): void {
+    this.#beforeAnnouncedEnd();
     // `close()` itself can take seconds.
     this.#host.started()?.messaging.announceEnd();
   }
 
   async endGracePeriod(): Promise<void> {
+    this.#beforeAnnouncedEnd();
     await this.#host.running()?.messaging.endGracePeriod();
   }
 
@@ -186,6 +188,10 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.listeners.silentDeparture.add(listener);
   }
 
+  onEnd(listener: (stage: EndStage) => void): () => void {
+    return this.#parts.listeners.end.add(listener);
+  }
+
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined {
     return this.#parts.preambles.trackGaps(channelIdOf(channel), listener);
   }
@@ -215,5 +221,9 @@ export class OwnInternals implements NodeInternals {
 
   explainPendingJoin(): string | undefined {
     return this.#host.started()?.explainPendingJoin();
+  }
+
+  #beforeAnnouncedEnd(): void {
+    if (this.#host.running() !== undefined && !this.isEnding) this.#parts.listeners.end.emit('announced');
   }
 }

@@ -33,6 +33,9 @@ export type BroadcastListener = (payload: Uint8Array, meta: BroadcastMeta) => vo
  */
 export type MemberEventName = 'up' | 'suspect' | 'down' | 'left';
 
+/** `announced`: the node may be killed at any moment. `closing`: it is about to refuse all further messages. */
+export type EndStage = 'announced' | 'closing';
+
 /** The listeners of one event. Neither a listener's error nor its async context affects the node or other listeners. */
 export class ListenerList<Value, More = void> {
   /** Copy-on-write, so that dispatch can iterate safely without allocating. */
@@ -80,6 +83,7 @@ export class NodeListeners {
   /** Unlike the application's `left`, it does not wait for the member's events. */
   readonly leave = new ListenerList<MemberInfo['id']>(this.onError);
   readonly silentDeparture = new ListenerList<SilentDeparture>(this.onError);
+  readonly end = new ListenerList<EndStage>(this.onError);
   private readonly members = new Map<string, ListenerList<MemberInfo>>();
   private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
 
@@ -107,7 +111,7 @@ export class NodeListeners {
 
   clear(): void {
     const fixed = [this.broadcast, this.broadcastEvent, this.messageLost, this.missed, this.readiness, this.partition];
-    const departures = [this.leave, this.silentDeparture];
+    const departures = [this.leave, this.silentDeparture, this.end];
     for (const list of [...fixed, ...departures, ...this.members.values(), ...this.channels.values()]) list.all = [];
   }
 

@@ -1,0 +1,61 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import { cacheInternalsOf, type EndStage, type Log } from '../../runtime/internal.js';
+import { asFollowed, type Invalidation } from '../base/invalidation.js';
+import type { BusClient } from '../bus/bus-client.js';
+import { Repeats } from './repeats.js';
+
+/** A call of a write method, or a transaction. */
+export interface OpenWrite {
+  /** The invalidations that will follow it, as far as they are known. */
+  listOwed(): readonly Invalidation[];
+  /** Names the method, if its result will name further keys or tags. */
+  readonly incompleteMethod?: string | undefined;
+}
+
+/**
+ * Nest waits for no scheduled job, so a node can leave in the middle of a write. The others see no crash and expire
+ * nothing, so the node sends what its open writes owe while it still can.
+ */
+export class OpenWrites {
+  private readonly writes = new Set<OpenWrite>();
+  /** Set only while a write is open, so that the node does not keep a discarded cache in memory. */
+  private stopFollowingEnd: (() => void) | undefined;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly client: BusClient,
+    private readonly logger: Log,
+  ) {}
+
+  add(write: OpenWrite): void {
+    this.writes.add(write);
+    this.stopFollowingEnd ??= cacheInternalsOf(this.node).onEnd(stage => this.beforeEnd(stage));
+  }
+
+  delete(write: OpenWrite): void {
+    this.writes.delete(write);
+    if (this.writes.size > 0) return;
+    this.stopFollowingEnd?.();
+    this.stopFollowingEnd = undefined;
+  }
+
+  private beforeEnd(stage: EndStage): void {
+    const owed = new Repeats();
+    for (const write of this.writes) for (const invalidation of write.listOwed()) owed.add(invalidation, {});
+    // The client logs a failure.
+    for (const [invalidation] of owed.list()) this.client.invalidate(asFollowed(invalidation)).catch(() => undefined);
+    // Until the close, a method can still end in time.
+    if (stage !== 'closing' || !cacheInternalsOf(this.node).connectivity?.mayHaveInstances()) return;
+    for (const { incompleteMethod } of this.writes) if (incompleteMethod !== undefined) this.warn(incompleteMethod);
+  }
+
+  private warn(method: string): void {
+    this.logger.warnOnce(
+      'GWYH_CACHE_WRITE_UNFINISHED',
+      `${method} is still running while the instance leaves the cluster, so its "keysOf" and "tagsOf" cannot be ` +
+        'invalidated. Other instances may serve stale values until those expire. Await the method in a shutdown hook, ' +
+        'or name its entries with "keys" or "tags".',
+      method,
+    );
+  }
+}
