@@ -43,6 +43,13 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
       'started may have missed its last events.',
     remedy: 'Check the network and the CPU load, or raise `closeTimeoutMs`.',
   },
+  GWYH_SHUTDOWN_SKIPPED: {
+    cause:
+      'The process exited without leaving the cluster, typically through `process.exit()` or an uncaught error. The ' +
+      'caches of the other instances take that for a crash. This warning goes to stderr instead of the logger.',
+    remedy: 'Await `app.close()` or `node.close()` before the process exits.',
+    see: '../guarantees.md#crashes',
+  },
   GWYH_SHUTDOWN_UNSENT_MESSAGES: {
     cause:
       'The process exited before its events or cache invalidations were sent, typically through `process.exit()` ' +

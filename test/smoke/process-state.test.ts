@@ -68,3 +68,31 @@ it.each([
     }, 200);`);
   expect(stderr.match(/GWYH_SHUTDOWN_INTERRUPTED/g) ?? []).toHaveLength(lines);
 });
+
+it.each([
+  ['beside a cache', 'new GwyhCache(other);', '', ['GWYH_SHUTDOWN_SKIPPED']],
+  ['after close()', 'new GwyhCache(other);', 'await node.close();', []],
+  ['with the only cache', 'new GwyhCache(node);', '', []],
+  [
+    'with unsent invalidations',
+    'new GwyhCache(other); const cache = new GwyhCache(node);',
+    "for (let i = 0; i < 5_000; i++) void cache.invalidate('key:' + i);",
+    ['GWYH_SHUTDOWN_UNSENT_MESSAGES'],
+  ],
+])('a process that exits %s is warned accordingly', async (_state, setUp, end, codes) => {
+  const { stderr } = await run(`
+    const options = { bind: '127.0.0.1:0', peers: [], logger: { log() {}, warn() {}, error() {} } };
+    // It stands for another process.
+    const other = new GwyhNode({ ...options, mutedWarnings: ['GWYH_SHUTDOWN_SKIPPED'] });
+    await other.start();
+    const node = new GwyhNode({ ...options, peers: ['127.0.0.1:' + other.address.port] });
+    ${setUp}
+    await node.start();
+    await Promise.all([node.ready(), other.ready()]);
+    // The request finds its handler in the profile that also lists the cache.
+    other.serve('last', () => new Uint8Array());
+    await node.request('last', new Uint8Array());
+    ${end}
+    process.exit();`);
+  expect(stderr.match(/GWYH_\w+/g) ?? []).toEqual(codes);
+});

@@ -30,6 +30,7 @@ import type { NodeParts } from './node-parts.js';
 import { Connectivity } from './connectivity.js';
 import { holdsUnsentAtExit } from './unsent-events.js';
 import { udpNetwork } from '../network/udp-network.js';
+import { CACHE_LANE } from '../messaging/channels/channel.js';
 import { warnAtExit } from '../monitoring/warnings/exit-warning.js';
 
 /** Runs an engine on a bound socket, and passes its reports to the node's other parts. Holds derived keys. */
@@ -44,7 +45,7 @@ export class RunningNode {
   private readonly leftBehind: LeftBehindWarnings;
   private keyFile: KeyFileWatcher | undefined;
   private freezes: FreezeDetector | undefined;
-  private cancelExitWarning: (() => void) | undefined;
+  private cancelExitWarnings: (() => void)[] = [];
   private isClosing = false;
 
   constructor(
@@ -146,11 +147,10 @@ export class RunningNode {
     const { settings, queue } = this.parts;
     if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, rotateKeys);
     if (settings.network === udpNetwork)
-      this.cancelExitWarning = warnAtExit(
-        'GWYH_SHUTDOWN_UNSENT_MESSAGES',
-        () => this.losesEventsAtExit(),
-        settings.logger,
-      );
+      this.cancelExitWarnings = [
+        warnAtExit('GWYH_SHUTDOWN_UNSENT_MESSAGES', () => this.losesEventsAtExit(), settings.logger),
+        warnAtExit('GWYH_SHUTDOWN_SKIPPED', () => this.alarmsCachesAtExit(), settings.logger),
+      ];
     this.seeds.start();
     queue.retry();
   }
@@ -248,7 +248,7 @@ export class RunningNode {
 
   /** Stops the timers and erases the keys. */
   stop(): void {
-    this.cancelExitWarning?.();
+    for (const cancel of this.cancelExitWarnings) cancel();
     this.leftBehind.reportPending();
     this.portChecker.stop();
     this.messaging.stop();
@@ -260,6 +260,15 @@ export class RunningNode {
   private losesEventsAtExit(): boolean {
     const { parts, messaging, engine, socket } = this;
     return this.connectivity.mayHaveInstances() && holdsUnsentAtExit(parts.queue, messaging.events, engine, socket);
+  }
+
+  /** Whether another instance has a cache, and would take this node's silence for a crash. */
+  private alarmsCachesAtExit(): boolean {
+    const { parts, messaging, engine } = this;
+    if (parts.handlers.isEnding || this.connectivity.isTool(messaging.messenger.self)) return false;
+    const hasCache = ({ id }: Member): boolean =>
+      messaging.directory.profileOf(id).catalog.interest?.lanes.has(CACHE_LANE) === true;
+    return engine.members.some(member => hasCache(member) && !this.connectivity.isTool(member));
   }
 
   private handleReport(event: EngineReport): void {

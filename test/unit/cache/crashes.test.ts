@@ -40,7 +40,7 @@ describe('after a replica has crashed', () => {
     expect(reader.cache.stats()).toMatchObject({ flushes, crashExpiries: 100 });
     expect(cluster.missed).toEqual([]);
     // One line from each survivor.
-    const line = expect.stringMatching(`"crashTtlMs".*"shop" on .*${writer.host}`);
+    const line = expect.stringMatching(`"crashTtlMs".*"shop" on .*${writer.host}.*close\\(\\).*"staleMs"`);
     expect(lines.filter(each => each.includes('crashTtlMs'))).toEqual([line, line]);
   });
 
@@ -163,6 +163,21 @@ describe('pages that read a second cache after a crash', () => {
     await pass(25_000);
     expect(await readPage('later page', 'new')).toBe('new');
   });
+});
+
+it('a cache logs the expiry after a crash once in 30 s', async () => {
+  const { cluster, lines, add, other, writer, pass } = await start();
+  const [second, third] = [await add(), await add()];
+  for (const { cache } of [other, second, third]) cache.close();
+  await cluster.converge();
+  const countLines = () => lines.filter(line => line.includes('crashTtlMs')).length;
+  writer.crash();
+  second.crash();
+  await pass(35_000);
+  expect(countLines()).toBe(1);
+  third.crash();
+  await pass(25_000);
+  expect(countLines()).toBe(2);
 });
 
 it('repeated crashes expire no entry before it is as old as crashTtlMs', async () => {

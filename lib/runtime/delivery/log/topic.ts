@@ -4,10 +4,10 @@ import { parseJson } from '../../base/parse-json.js';
 import type { Directory } from '../../routing/directory/directory.js';
 import { Supports } from '../../routing/directory/features.js';
 import { isStrings, type LaneInterest } from '../../routing/directory/interest.js';
-import { channelIdOf } from '../../messaging/channels/channel.js';
+import { CACHE_LANE } from '../../messaging/channels/channel.js';
 
 /** A late cache invalidation means stale reads. */
-const URGENT_LANE = channelIdOf('gwyh.cache');
+const URGENT_LANE = CACHE_LANE;
 
 /** A longer pattern is routed like a message without one. */
 const MAX_PATTERN_LENGTH = 1_024;

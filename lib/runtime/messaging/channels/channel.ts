@@ -53,6 +53,9 @@ export function channelIdOf(name: string): string {
   return PREFIX + name;
 }
 
+/** The lane of cache invalidations. */
+export const CACHE_LANE = channelIdOf('gwyh.cache');
+
 /** The reverse of `channelIdOf()`. Undefined for the application's lane. */
 export function channelNameOf(lane: string): string | undefined {
   return lane.startsWith(PREFIX) ? lane.slice(PREFIX.length) : undefined;

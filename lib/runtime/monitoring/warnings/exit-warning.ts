@@ -8,6 +8,9 @@ const MESSAGES = {
   GWYH_SHUTDOWN_INTERRUPTED:
     'The process exits during its shutdown, while handlers are still running. If a SIGTERM listener calls ' +
     'process.exit(), as many tracing setups do, remove it, and do its work in onApplicationShutdown().',
+  GWYH_SHUTDOWN_SKIPPED:
+    'The process exits without leaving the cluster. The other instances take that for a crash, and their caches may ' +
+    'load all entries again. Await app.close() or node.close() before it exits.',
 };
 
 type ExitCode = keyof typeof MESSAGES;
@@ -27,7 +30,11 @@ export function warnAtExit(code: ExitCode, applies: () => boolean, logger: Log):
 
 function warn(): void {
   const due = [...checks].filter(([applies, [code, logger]]) => !logger.isMuted(code) && applies());
+  const lines = new Map(due.map(([, line]) => line));
+  // The other warnings have the same remedy.
+  const setupWarnings = lines.get('GWYH_SHUTDOWN_SKIPPED')?.setupWarnings ?? [];
+  if (lines.size > 1 || setupWarnings.some(({ code }) => code === 'GWYH_SHUTDOWN_HOOKS_DISABLED'))
+    lines.delete('GWYH_SHUTDOWN_SKIPPED');
   // The application's logger may buffer its lines, and nothing asynchronous runs any more.
-  for (const [code, logger] of new Map(due.map(([, line]) => line)))
-    logger.to(consoleLogger).warn(code, MESSAGES[code]);
+  for (const [code, logger] of lines) logger.to(consoleLogger).warn(code, MESSAGES[code]);
 }
