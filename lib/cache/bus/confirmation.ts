@@ -8,7 +8,7 @@ import {
 } from '../../runtime/index.js';
 import { cacheInternalsOf } from '../../runtime/internal.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type CacheTopic } from '../base/invalidation.js';
-import { Departures } from './departures.js';
+import type { Departures } from './departures.js';
 import { encode } from './invalidation-codec.js';
 import { GwyhUnconfirmedError } from './unconfirmed-error.js';
 
@@ -20,13 +20,11 @@ export function meansNoCache(error: unknown): boolean {
 
 /** Both sides of `confirm`, which sends an invalidation as a request too. */
 export class Confirmation {
-  private readonly departures: Departures;
-
   constructor(
     private readonly node: GwyhNode,
+    private readonly departures: Departures,
     receive: (payload: Uint8Array, from: MemberId) => void,
   ) {
-    this.departures = new Departures(node);
     cacheInternalsOf(node).serveReserved(
       CONFIRM_REQUEST,
       request => {

@@ -1,12 +1,14 @@
 import { type CacheStatus, type GwyhChannel, type GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
 import { type CacheInternals, cacheInternalsOf, type GapTracking } from '../../runtime/internal.js';
 import { Confirmation } from './confirmation.js';
+import { Departures } from './departures.js';
 import type { FlushReason } from './flush-log.js';
 import { Freshness } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type CacheTopic } from '../base/invalidation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
 import { lookUp } from './lookup.js';
+import { PartingInvalidations } from './parting-invalidations.js';
 import type { Subscriber } from './subscriber.js';
 import { serveTools } from './tool-requests.js';
 import { Totals } from './totals.js';
@@ -29,6 +31,7 @@ export class InvalidationBus {
   longestSourceLagMs = 0;
   private readonly channel: GwyhChannel;
   private readonly gaps: GapTracking | undefined;
+  private readonly parting: PartingInvalidations;
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
@@ -57,7 +60,11 @@ export class InvalidationBus {
     });
     this.gaps = cacheInternalsOf(node).trackGaps(CACHE_NAMESPACE, this.freshness);
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id, 'broadcast'));
-    this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from, 'request'));
+    const departures = new Departures(node);
+    this.parting = new PartingInvalidations(node, departures, ({ topic, invalidation }, from) =>
+      this.deliver(topic, invalidation, from),
+    );
+    this.confirmation = new Confirmation(node, departures, (payload, from) => this.receive(payload, from, 'request'));
     serveKeys(node, tag => this.keysWithTag(tag));
     serveTools(node, {
       find: name => ({ ...lookUp([...this.subscribers], name, node.clock.now()), ...this.freshness.report() }),
@@ -119,6 +126,7 @@ export class InvalidationBus {
     // A confirmed invalidation arrives in both ways.
     if (carrier === 'broadcast') this.totals[message.topic].invalidationsReceived++;
     this.writers.record(from, message.topic, message.invalidation);
+    if (message.invalidation.isParting) this.parting.add(message, from);
     this.deliver(message.topic, message.invalidation, from);
   }
 

@@ -1,6 +1,6 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { cacheInternalsOf, type EndStage, type Log } from '../../runtime/internal.js';
-import { asFollowed, type Invalidation } from '../base/invalidation.js';
+import { asParting, type Invalidation } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
 import { Repeats } from './repeats.js';
 
@@ -40,12 +40,13 @@ export class OpenWrites {
   }
 
   private beforeEnd(stage: EndStage): void {
+    if (!cacheInternalsOf(this.node).connectivity?.mayHaveInstances()) return;
     const owed = new Repeats();
     for (const write of this.writes) for (const invalidation of write.listOwed()) owed.add(invalidation, {});
     // The client logs a failure.
-    for (const [invalidation] of owed.list()) this.client.invalidate(asFollowed(invalidation)).catch(() => undefined);
+    for (const [invalidation] of owed.list()) this.client.invalidate(asParting(invalidation)).catch(() => undefined);
     // Until the close, a method can still end in time.
-    if (stage !== 'closing' || !cacheInternalsOf(this.node).connectivity?.mayHaveInstances()) return;
+    if (stage !== 'closing') return;
     for (const { incompleteMethod } of this.writes) if (incompleteMethod !== undefined) this.warn(incompleteMethod);
   }
 

@@ -20,6 +20,7 @@ it.each([
   ['cache', { kind: 'key', id: '/k' }, '0000 2f6b ff ff'],
   ['cache', { kind: 'key', id: '/k', isFollowed: true }, '0000 2f6b ff ff 01'],
   ['cache', { kind: 'key', id: '/k', isFollowed: true, seesCommit: true }, '0000 2f6b ff ff 03'],
+  ['cache', { kind: 'key', id: '/k', isFollowed: true, isParting: true }, '0000 2f6b ff ff 09'],
   ['cache', { kind: 'all', id: '' }, '0002 ff ff'],
   ['keyv', { kind: 'tag', id: 'éÿ€', digest: 'd' }, '0101 e9 fe00ff fe20ac ff 64 ff'],
 ])('writes the documented bytes for %s %j', (topic, invalidation, hex) => {

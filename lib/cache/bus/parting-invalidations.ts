@@ -1,0 +1,47 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
+import type { Target } from '../base/cache-name.js';
+import type { MemberId } from '../base/invalidation.js';
+import { createMemberTable } from '../base/member-table.js';
+import type { Departures } from './departures.js';
+
+/** A process ends within this time of its leave, and so does its last query, ms. */
+const EXIT_MS = 1_000;
+
+/** Further invalidations of one member are applied only once. */
+const MAX_PER_MEMBER = 100_000;
+
+/**
+ * A member that leaves in the middle of a write goes on writing until its process ends, and can no longer say so. What
+ * it has invalidated for that write is therefore invalidated again here, once it has gone.
+ */
+export class PartingInvalidations {
+  private readonly byMember = createMemberTable<Target[]>();
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly departures: Departures,
+    private readonly apply: (target: Target, from: MemberId) => void,
+  ) {
+    cacheInternalsOf(node).onLeave(id => this.repeatAfterExit(id));
+    cacheInternalsOf(node).onSilentDeparture(({ id }) => this.repeatAfterExit(id));
+  }
+
+  add(target: Target, from: MemberId): void {
+    const targets = this.byMember.get(from) ?? [];
+    this.byMember.set(from, targets);
+    if (targets.length < MAX_PER_MEMBER) targets.push(target);
+    // Gossip can bring the leave first.
+    if (targets.length === 1 && this.departures.hasLeft(from)) this.repeatAfterExit(from);
+  }
+
+  private repeatAfterExit(id: MemberId): void {
+    if (!this.byMember.has(id)) return;
+    const { clock } = this.node;
+    clock.schedule(clock.now() + EXIT_MS, () => {
+      const targets = this.byMember.get(id) ?? [];
+      this.byMember.delete(id);
+      for (const target of targets) this.apply(target, id);
+    });
+  }
+}

@@ -1,0 +1,123 @@
+import { Injectable } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { describe, expect, it } from 'vitest';
+import { GwyhCache, GwyhCacheModule, GwyhInvalidates } from '../../../lib/cache/index.js';
+import { GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { transportInternalsOf } from '../../../lib/runtime/internal.js';
+import { gate } from '../../support/nodes/cache-cluster.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
+
+@Injectable()
+class Jobs {
+  @GwyhInvalidates({ keys: ['list'], tags: ['products'] })
+  async reprice(end) {
+    await end;
+  }
+
+  @GwyhInvalidates({ keys: ['list'], tagsOf: () => ['products'] })
+  async import(end) {
+    await end;
+  }
+}
+
+const NEVER = new Promise(() => {});
+const KEYS = ['list', 'product', 'other'];
+
+async function start({ hasReader = true } = {}) {
+  const cluster = new NodeCluster();
+  const { instance: writer, options } = cluster.prepare();
+  const imports = [GwyhModule.forRoot(options), GwyhCacheModule.forRoot()];
+  const app = await Test.createTestingModule({ imports, providers: [Jobs] }).compile();
+  cluster.attach(writer, app.get(GwyhNode));
+  await cluster.outcome(app.init());
+  let reader;
+  await cluster.add(hasReader ? 1 : 0, node => (reader = new GwyhCache(node)));
+  const fill = () =>
+    cluster.outcome(
+      Promise.all(KEYS.map(key => reader.wrap(key, () => 1, { tags: key === 'product' ? ['products'] : [] }))),
+    );
+  if (hasReader) await fill();
+  return {
+    cluster,
+    writer,
+    fill,
+    jobs: app.get(Jobs),
+    cache: app.get(GwyhCache),
+    stop: () => cluster.outcome(app.close()),
+    held: () => KEYS.filter(key => reader.has(key)),
+  };
+}
+
+describe('an instance that leaves', () => {
+  it.each([
+    ['a write method', ({ jobs }) => jobs.reprice(NEVER)],
+    ['a transaction that has written', ({ jobs, cache }) => cache.transaction(() => jobs.reprice().then(() => NEVER))],
+  ])('during %s invalidates its entries, and again a second later', async (_name, begin) => {
+    const world = await start();
+    const { cluster, writer, fill, stop, held } = world;
+    void begin(world);
+    await cluster.pass(200);
+    await fill();
+    await stop();
+    expect(held()).toEqual(['other']);
+    // The process may write until it ends.
+    await cluster.pass(800);
+    await fill();
+    await cluster.pass(300);
+    expect(held()).toEqual(['other']);
+    await fill();
+    await cluster.pass(60_000, 1_000);
+    expect([held(), writer.warnings]).toEqual([KEYS, []]);
+  });
+
+  it('after its writes have ended invalidates nothing', async () => {
+    const { cluster, writer, jobs, cache, fill, stop, held } = await start();
+    await cluster.outcome(cache.transaction(() => jobs.reprice()));
+    await cluster.outcome(jobs.import(Promise.reject(new Error('failed'))));
+    await cluster.pass(200);
+    await fill();
+    await stop();
+    await cluster.pass(60_000, 1_000);
+    expect([held(), writer.warnings]).toEqual([KEYS, []]);
+  });
+
+  it('names a method with tagsOf once, and clears nothing', async () => {
+    const { cluster, writer, jobs, stop, held } = await start();
+    for (let i = 0; i < 2; i++) void jobs.import(NEVER);
+    await stop();
+    await cluster.pass(60_000, 1_000);
+    expect(held()).toEqual(['product', 'other']);
+    expect(writer.warnings).toEqual([expect.stringMatching(/Jobs\.import .*GWYH_CACHE_WRITE_UNFINISHED/)]);
+  });
+
+  it('does not warn if it is alone', async () => {
+    const { writer, jobs, stop } = await start({ hasReader: false });
+    void jobs.import(NEVER);
+    await stop();
+    expect(writer.warnings).toEqual([]);
+  });
+});
+
+describe('an instance that has announced its end', () => {
+  it('leaves no stale entry if it is killed during a write method', async () => {
+    const { cluster, writer, jobs, fill, held } = await start();
+    void jobs.reprice(NEVER);
+    transportInternalsOf(writer.node).announceEnd();
+    await cluster.pass(2_000);
+    await fill();
+    writer.crash();
+    await cluster.pass(60_000, 1_000);
+    expect(held()).not.toContain('product');
+  });
+
+  it('does not warn of a method that ends in time', async () => {
+    const { cluster, writer, jobs, stop } = await start();
+    const end = gate();
+    const importing = jobs.import(end.promise);
+    transportInternalsOf(writer.node).announceEnd();
+    end.open();
+    await cluster.outcome(importing);
+    await stop();
+    expect(writer.warnings).toEqual([]);
+  });
+});
