@@ -63,8 +63,8 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   },
   GWYH_CACHE_MEMORY_HIGH: {
     cause:
-      "A cache has no `maxBytes`, and a sample shows that its entries take a quarter of Node.js's heap limit. The " +
-      'process may run out of memory before the cache reaches `maxEntries`.',
+      "A cache has no `maxBytes`, and a sample shows that its entries take a quarter of Node.js's heap limit, or " +
+      "of the container's memory limit. The process may run out of memory before the cache reaches `maxEntries`.",
     remedy: "Set `maxBytes`, for example to `'64MiB'`.",
     see: 'cache.md#size',
   },
@@ -84,6 +84,13 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
     remedy: 'To receive this failure as an error, invalidate after the commit or inside `cache.transaction()`.',
     see: '../guarantees.md#confirmation',
   },
+  GWYH_CACHE_WRITE_UNFINISHED: {
+    cause:
+      'The instance left the cluster while a method with `keysOf` or `tagsOf` was running, such as a scheduled job. ' +
+      'Other instances may serve the rows that it has changed until those expire.',
+    remedy: 'Await the method in a shutdown hook, or name its entries with `keys` or `tags`.',
+    see: 'cache.md#writes-during-a-shutdown',
+  },
   GWYH_CACHE_FLUSHED: {
     cause: 'The instance emptied its cache, because it may have missed an invalidation. The message gives the reason.',
     remedy:
@@ -100,7 +107,7 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   },
   GWYH_CACHE_LOAD_SLOW: {
     cause: 'A loader has run for longer than `maxLoadMs`, so another load of the same key was started.',
-    remedy: 'Make the loader faster, and set `loadTimeoutMs` to limit how long callers wait.',
+    remedy: 'Make the loader faster, or raise `maxLoadMs`. Set `loadTimeoutMs` to limit how long callers wait.',
   },
   GWYH_CACHE_LOAD_TIMEOUT: {
     cause: 'A loader did not finish within `loadTimeoutMs`.',
