@@ -310,6 +310,20 @@ export class GwyhEngine {
     return this.coordinator.membership.table.live;
   }
 
+  /** The most live members that this node has known at once. */
+  get peakMemberCount(): number {
+    return this.coordinator.membership.table.peakCount;
+  }
+
+  get suspects(): Iterable<string> {
+    return this.coordinator.membership.suspicions.suspects;
+  }
+
+  /** The live members at an endpoint, or on a whole host. */
+  membersAt(address: string, port?: number): Member[] {
+    return this.coordinator.membership.table.liveAt(address, port);
+  }
+
   /** A live or recently departed member. */
   member(id: string): Member | undefined {
     return this.coordinator.membership.table.get(id);

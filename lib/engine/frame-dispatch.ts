@@ -120,9 +120,12 @@ export class FrameDispatch {
           isChallenged = true;
           break;
         case Frame.pathResponse: {
-          // Read first: accepting the response changes the address.
+          const validated = acceptResponse(peer, from, reader, now);
+          if (validated === undefined) break;
+          // Read first: the move changes it.
           const { isAlias } = peer.address;
-          if (acceptResponse(peer, from, reader, now) && !isAlias) membership.moved(peer);
+          this.handlers.peers.move(peer, validated, now);
+          if (!isAlias) membership.moved(peer);
           break;
         }
         case Frame.probeRequest:

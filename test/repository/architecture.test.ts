@@ -159,7 +159,7 @@ const OWNERS: Record<string, RegExp> = {
   'position-table': /^position\.(isChanged|presentAt)$/,
   reconciliation: /^position\.reported$/,
   'member-table': /^member\.(state|changedAt|endpoint)$/,
-  feeds: /^member\.score$/,
+  candidates: /^member\.score$/,
   'large-messages': /^stream\.large$/,
   dissemination: /^stream\.(isOwn|isBulk|beganUnreconciled|upstream)$|^link\.minHops$/,
 };

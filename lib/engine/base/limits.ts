@@ -24,3 +24,6 @@ export const LOOPBACK_BULK_BYTES = 65_000;
 export const JUMBO_DATAGRAM_BYTES = 8_952;
 
 export const NO_BYTES = new Uint8Array(0);
+
+/** The largest supported cluster. No table forgets a member of it. */
+export const MAX_CLUSTER_SIZE = 10_000;

@@ -1,5 +1,6 @@
 import { toHex } from './hex.js';
 import type { RandomFill } from './random.js';
+import { countLeading } from './sorted.js';
 
 /** Identifies a node for as long as it runs: 16 random bytes, written as 32 lower-case hex digits. */
 export type NodeId = string;
@@ -72,12 +73,20 @@ export function idWord(id: NodeId): number {
 
 /** Position in a sorted list of the first id greater than this one; its length when there is none. */
 export function positionAfter(id: NodeId, ring: readonly { readonly id: NodeId }[]): number {
-  let low = 0;
-  let high = ring.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (ring[middle]!.id > id) high = middle;
-    else low = middle + 1;
+  return countLeading(ring, each => each.id <= id);
+}
+
+/** The first member that passes, going up (1) or down (-1) the ring of ids from this one, which is not on the ring. */
+export function nextOnRing<T extends { readonly id: NodeId }>(
+  id: NodeId,
+  ring: readonly T[],
+  step: 1 | -1,
+  passes: (member: T) => boolean,
+): T | undefined {
+  const first = positionAfter(id, ring) + Math.min(0, step);
+  for (let i = 0; i < ring.length; i++) {
+    const member = ring.at((first + i * step) % ring.length)!;
+    if (passes(member)) return member;
   }
-  return low;
+  return undefined;
 }

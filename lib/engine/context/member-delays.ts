@@ -1,10 +1,10 @@
+import { MAX_CLUSTER_SIZE } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { put } from '../base/put.js';
 import { MAX_EXCUSED_MS, type OwnDelay } from './own-delay.js';
 
 /** A member repeats its announcement within this time, ms, unless this node is swamped too. */
 const ANNOUNCEMENT_MS = 20_000;
-const MAX_ANNOUNCEMENTS = 1_024;
 
 interface Announcement {
   readonly ms: number;
@@ -48,12 +48,12 @@ export class MemberDelays {
 
   private announce(id: NodeId, ms: number, now: number): void {
     const until = now + ANNOUNCEMENT_MS + (this.own.seconds > 0 ? ms : 0);
-    put(this.announcements, id, { ms, until, hasEnded: false }, MAX_ANNOUNCEMENTS);
+    put(this.announcements, id, { ms, until, hasEnded: false }, MAX_CLUSTER_SIZE);
     this.anyUntil = Math.max(this.anyUntil, until);
   }
 
   private retract(id: NodeId, hasEnded: boolean, now: number): void {
-    put(this.announcements, id, { ms: 0, until: now, hasEnded }, MAX_ANNOUNCEMENTS);
+    put(this.announcements, id, { ms: 0, until: now, hasEnded }, MAX_CLUSTER_SIZE);
     this.anyUntil = Math.max(...Array.from(this.announcements.values(), ({ until }) => until));
   }
 }

@@ -1,4 +1,4 @@
-import { DATA_OVERHEAD } from '../base/limits.js';
+import { DATA_OVERHEAD, MAX_CLUSTER_SIZE } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { type RandomFill, randomUint32 } from '../base/random.js';
 import { readMaskedHeader, unmasked } from './data-header.js';
@@ -7,7 +7,7 @@ import type { Session } from './session.js';
 
 const SESSION_TABLE_LIMITS = {
   /** Max sessions, about 1 kB each. Must allow about three per peer (previous, current, next). */
-  maxSessions: 4096,
+  maxSessions: 3 * MAX_CLUSTER_SIZE,
   /**
    * Max sessions awaiting the initiator's first packet. An initiator does not notice an eviction, so this must cover
    * one round trip of joiners: it equals the Ohai limit per second.
@@ -53,9 +53,8 @@ export class SessionTable {
   }
 
   get unconfirmedCount(): number {
-    let count = 0;
-    for (const session of this.unconfirmed.keys()) if (!session.confirmed) count++;
-    return count;
+    for (const session of this.unconfirmed.keys()) if (session.confirmed) this.unconfirmed.delete(session);
+    return this.unconfirmed.size;
   }
 
   has(session: Session): boolean {

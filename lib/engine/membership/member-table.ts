@@ -1,9 +1,11 @@
-import { type Endpoint, sameEndpoint } from '../base/endpoint.js';
+import { EndpointIndex } from '../base/endpoint-index.js';
+import type { Endpoint } from '../base/endpoint.js';
+import { MAX_CLUSTER_SIZE } from '../base/limits.js';
 import { isLive, Member, type MemberRecord, mergeStatuses, recordHash, supersedes } from '../base/member.js';
 import { type NodeId, positionAfter } from '../base/node-id.js';
 
-/** Max live members: well above the intended thousands. At about 400 bytes each, bounds the table to 8 MB. */
-export const MAX_MEMBERS = 20_000;
+/** Max live members. Leaves room for a deploy that starts all new instances before it stops the old ones. */
+export const MAX_MEMBERS = 2 * MAX_CLUSTER_SIZE;
 
 /** Max tombstones; the oldest are evicted first. They keep delayed updates from reviving a removed member. */
 export const MAX_TOMBSTONES = 20_000;
@@ -19,13 +21,23 @@ const MAX_LOOKED_PAST = 4;
 
 type MergeResult = 'new' | 'changed' | 'confirmed' | 'known' | 'stale' | 'full' | 'unreachable';
 
+/** Keeps an index of the live members. It is called in the middle of a change, and must not change the table. */
+export interface LiveWatcher {
+  added?(member: Member): void;
+  removed(member: Member): void;
+}
+
 /** All other members this node knows, live ones in order of id (the ring), and the tombstones of the others. */
 export class MemberTable {
   private readonly byId = new Map<NodeId, Member>();
   private readonly ring: Member[] = [];
   private readonly tombstones = new Set<Member>();
   /** Tombstones in the state `down`. */
-  lostCount = 0;
+  private readonly down = new Set<Member>();
+  private readonly byEndpoint = new EndpointIndex<Member>();
+  private readonly watchers: LiveWatcher[] = [];
+  /** The most live members that there have been at once. */
+  peakCount = 0;
   /** XOR of the record hashes of all live members. */
   digest = 0;
 
@@ -47,6 +59,15 @@ export class MemberTable {
     return this.tombstones.size;
   }
 
+  get lostCount(): number {
+    return this.down.size;
+  }
+
+  /** Call before the first member is added. */
+  watch(watcher: LiveWatcher): void {
+    this.watchers.push(watcher);
+  }
+
   /**
    * Merges a record; the final state is independent of arrival order. Returns `confirmed` for a new suspecter, `known`
    * for a duplicate, `stale` for a superseded record, and `unreachable` for a new member without an address.
@@ -58,18 +79,19 @@ export class MemberTable {
       if (isLive(record.state) && this.ring.length >= MAX_MEMBERS) return 'full';
       const member = new Member(record.id, record, record.endpoint, now);
       this.byId.set(member.id, member);
+      this.byEndpoint.add(member);
       this.enter(member, now);
       return 'new';
     }
     if (!supersedes(record, held)) return this.confirm(held, record);
     if (isLive(record.state) && !isLive(held.state) && this.ring.length >= MAX_MEMBERS) return 'full';
     // Most changes are suspicions and refutations, which keep the ring position.
-    const staysLive = isLive(held.state) && isLive(record.state);
+    const staysLive = isLive(held.state) && isLive(record.state) && held.zone === record.zone;
     if (staysLive) this.toggle(held);
     else this.exit(held);
     Object.assign(held, mergeStatuses(held, record));
     held.zone = record.zone;
-    if (record.endpoint !== undefined) held.endpoint = record.endpoint;
+    if (record.endpoint !== undefined) this.move(held, record.endpoint);
     held.changedAt = now;
     if (staysLive) this.toggle(held);
     else this.enter(held, now);
@@ -80,6 +102,7 @@ export class MemberTable {
   forget(member: Member): void {
     this.exit(member);
     this.byId.delete(member.id);
+    this.byEndpoint.delete(member);
   }
 
   /** Like `forget()`, and marks the member as down for those who still refer to it. */
@@ -89,9 +112,10 @@ export class MemberTable {
     member.changedAt = now;
   }
 
-  /** Records an address that was observed here. */
   move(member: Member, endpoint: Endpoint): void {
+    this.byEndpoint.delete(member);
     member.endpoint = endpoint;
+    this.byEndpoint.add(member);
   }
 
   /** Removes expired and excess tombstones. */
@@ -102,15 +126,23 @@ export class MemberTable {
     }
   }
 
-  /** The members that are down, oldest tombstone first. Walks over all tombstones. */
+  /** The members that are down, oldest tombstone first. */
   lost(): Member[] {
-    return [...this.tombstones].filter(({ state }) => state === 'down');
+    return [...this.down];
   }
 
-  /** Whether a live member or a tombstone has this endpoint. O(n). */
-  hasEndpoint(endpoint: Endpoint): boolean {
-    for (const member of this.byId.values()) if (sameEndpoint(member.endpoint, endpoint)) return true;
-    return false;
+  /** The live members and tombstones at an endpoint, or on a whole host. */
+  at(address: string, port?: number): readonly Member[] {
+    return this.byEndpoint.at(address, port);
+  }
+
+  liveAt(address: string, port?: number): Member[] {
+    return this.at(address, port).filter(({ state }) => isLive(state));
+  }
+
+  /** Whether a live member or a tombstone has this endpoint. */
+  hasEndpoint({ address, port }: Endpoint): boolean {
+    return this.at(address, port).length > 0;
   }
 
   /** Position in `live` of the first id greater than this one; `live.length` when there is none. */
@@ -147,10 +179,12 @@ export class MemberTable {
     if (isLive(member.state)) {
       this.ring.splice(this.positionAfter(member.id), 0, member);
       this.toggle(member);
+      this.peakCount = Math.max(this.peakCount, this.ring.length);
+      for (const watcher of this.watchers) watcher.added?.(member);
       return;
     }
     this.tombstones.add(member);
-    if (member.state === 'down') this.lostCount++;
+    if (member.state === 'down') this.down.add(member);
     this.forgetOld(now);
   }
 
@@ -171,11 +205,12 @@ export class MemberTable {
   private exit(member: Member): void {
     if (!isLive(member.state)) {
       this.tombstones.delete(member);
-      if (member.state === 'down') this.lostCount--;
+      this.down.delete(member);
       return;
     }
     this.ring.splice(this.positionAfter(member.id) - 1, 1);
     this.toggle(member);
+    for (const watcher of this.watchers) watcher.removed(member);
   }
 
   /** Adds a live record to the digest, or removes it. */

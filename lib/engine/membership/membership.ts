@@ -121,7 +121,7 @@ export class Membership {
     const held = this.table.get(peer.id);
     // The member may have moved while it was unreachable.
     if (held !== undefined && (isLoopback(held.endpoint) || !isLoopback(endpoint))) {
-      if (!sameEndpoint(held.endpoint, endpoint)) peer.address.foundAwayFrom(held.endpoint);
+      if (!sameEndpoint(held.endpoint, endpoint)) this.peers.foundAway(peer, held.endpoint);
       this.table.move(held, endpoint);
     }
     // Send the member the record that supersedes its own, so that it can refute it.

@@ -82,12 +82,13 @@ export class Reconnector {
   /** Up to `max` members, latest loss first, one per vacant address: a crash loop must not take every place. */
   private recentlyLost(members: readonly Member[], max: number, now: number): Member[] {
     const candidates = members.filter(({ changedAt }) => now - changedAt <= LONG_LOST_MS);
-    if (candidates.length === 0) return [];
-    const taken = new Set(this.table.live.map(({ endpoint }) => formatEndpoint(endpoint)));
+    const taken = new Set<string>();
     const recent: Member[] = [];
     for (const member of candidates.sort((a, b) => b.changedAt - a.changedAt)) {
-      const address = formatEndpoint(member.endpoint);
-      if (!taken.has(address) && recent.push(member) === max) break;
+      const { endpoint } = member;
+      const address = formatEndpoint(endpoint);
+      const isVacant = !taken.has(address) && this.table.liveAt(endpoint.address, endpoint.port).length === 0;
+      if (isVacant && recent.push(member) === max) break;
       taken.add(address);
     }
     return recent;

@@ -90,11 +90,13 @@ export class Seeds {
     return this.dialled.has(formatEndpoint(seed));
   }
 
-  /** The live members at a seed. After a crash and a restart, there are two for a while. O(n). */
+  /** The live members at a seed. After a crash and a restart, there are two for a while. */
   occupants(seed: Endpoint, now: number): Member[] {
     const answer = this.lastAnswer(seed);
-    const answeredId = answer !== undefined && now - answer.at < REJOIN_MS ? answer.id : undefined;
-    return this.table.live.filter(({ id, endpoint }) => id === answeredId || sameEndpoint(endpoint, seed));
+    const listed = this.table.liveAt(seed.address, seed.port);
+    const hasAnswered = answer !== undefined && now - answer.at < REJOIN_MS && this.table.isLive(answer.id);
+    const occupants = hasAnswered ? new Set(listed).add(this.table.get(answer.id)!) : listed;
+    return [...occupants].sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   has(endpoint: Endpoint): boolean {
@@ -200,7 +202,6 @@ export class Seeds {
   }
 
   private isPeer(endpoint: Endpoint): boolean {
-    for (const peer of this.peers.all()) if (sameEndpoint(peer.endpoint, endpoint)) return true;
-    return false;
+    return this.peers.at(endpoint).length > 0;
   }
 }

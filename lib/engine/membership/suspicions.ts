@@ -66,6 +66,10 @@ export class Suspicions {
     return this.byId.size;
   }
 
+  get suspects(): Iterable<NodeId> {
+    return this.byId.keys();
+  }
+
   /**
    * Updates the timer after a change to the member's state or suspecters.
    * @param isReportedDown whether the suspicion was converted from a `down` report.

@@ -7,7 +7,6 @@ import type { EngineContext } from '../context/engine-context.js';
 import type { DialResult } from '../crypto/handshake/handshake-events.js';
 import type { MemberTable } from '../membership/member-table.js';
 import type { PeerTable } from '../peers/peer-table.js';
-import { isZoneNear } from './nearest.js';
 
 /** Initial probe interval, ms. Shorter intervals load a starting cluster with handshakes. */
 export const QUICK_PROBE_MS = 500;
@@ -47,6 +46,7 @@ export class Exploration {
 
   /**
    * @param isNearEnough whether all near feeds are on the same host or within `NEAR_ENOUGH_MS`.
+   * @param isZoneNear whether the members of this node's zone are presumed near.
    * @param ticked to be called after each probe: what was measured since may change the choice.
    */
   constructor(
@@ -55,6 +55,7 @@ export class Exploration {
     private readonly table: MemberTable,
     private readonly dial: (to: Endpoint, now: number, expected: NodeId) => DialResult,
     private readonly isNearEnough: () => boolean,
+    private readonly isZoneNear: () => boolean,
     private readonly ticked: (now: number) => void,
   ) {}
 
@@ -115,7 +116,7 @@ export class Exploration {
     if (live.length === 0) return undefined;
     const { zone, random } = this.context.options;
     const isQuick = this.intervalMs < SLOW_PROBE_MS;
-    const prefersZone = isZoneNear(zone, live);
+    const prefersZone = this.isZoneNear();
     const first = randomUint32(random) % live.length;
     let second: Member | undefined;
     let third: Member | undefined;

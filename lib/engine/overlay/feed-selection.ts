@@ -50,11 +50,6 @@ export function ringPredecessor<T extends Candidate>(self: NodeId, candidates: r
   return candidates.at(positionAfter(self, candidates) - 1);
 }
 
-/** The candidate with the least id above `self`, whose predecessor we are; the least of all when there is none. */
-export function ringSuccessor<T extends Candidate>(self: NodeId, candidates: readonly T[]): T | undefined {
-  return candidates[positionAfter(self, candidates)] ?? candidates[0];
-}
-
 /** Each slot picks local or remote by a fixed draw, and falls back to the other side if none is left. */
 function choosePreferred<T extends Candidate>(
   selection: Selection,

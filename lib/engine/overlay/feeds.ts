@@ -1,6 +1,6 @@
 import { isLoopback } from '../base/endpoint.js';
-import type { FeedHistory, Member } from '../base/member.js';
-import type { NodeId } from '../base/node-id.js';
+import { type FeedHistory, isLive, type Member } from '../base/member.js';
+import { nextOnRing, type NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Dialer } from '../crypto/handshake/handshakes.js';
@@ -11,11 +11,11 @@ import { type Heartbeats, UNUSED_PEER_MS } from '../peers/heartbeats.js';
 import { feedLimit } from '../peers/link-limits.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
+import { Candidates } from './candidates.js';
 import { Exploration, NEAR_ENOUGH_MS } from './exploration.js';
 import { leastUseful, REPLACED_MS, REVIEW_MS } from './feed-review.js';
-import { ringPredecessor, ringSuccessor, selectFeeds } from './feed-selection.js';
-import { isClearlyNearer, nearSlots } from './nearest.js';
-import { rendezvousScore } from './rendezvous.js';
+import { ringPredecessor, selectFeeds } from './feed-selection.js';
+import { isClearlyNearer, isZoneNear, nearSlots } from './nearest.js';
 import { chooseZoneFeeds, NO_ZONE_FEEDS, withRequired, type ZoneFeeds } from './zone-feeds.js';
 
 /** Membership changes come in bursts; one choice is made for all changes within this time, ms. */
@@ -61,8 +61,8 @@ export class Feeds {
   private near: ReadonlySet<NodeId> = new Set();
   /** `near` plus former near feeds that are still active, which stay if their replacement refuses. */
   private nearHeld: ReadonlySet<NodeId> = new Set();
-  /** Until then some member is avoided or passed over. */
-  private restrictedUntil = 0;
+  /** The members that are avoided or passed over, or were at the last selection. */
+  private readonly restricted = new Set<Member>();
   /** Since when this node has had no subscriber; Infinity while it has one. */
   private unwantedSince = Infinity;
   /** False while a joining node connects to its first feeds: until all are active, or all have stopped responding. */
@@ -70,6 +70,7 @@ export class Feeds {
   private readonly selectTimer = new Timer(now => this.select(now));
   private readonly retryTimer = new Timer(now => this.connect(now));
   private readonly reviewTimer = new Timer(now => this.review(now));
+  private readonly candidates: Candidates;
   private readonly exploration: Exploration | undefined;
 
   constructor(
@@ -82,6 +83,7 @@ export class Feeds {
     /** Called when a role of the peer has changed. */
     private readonly linkChanged: (peer: Peer, now: number) => void,
   ) {
+    this.candidates = new Candidates(context.options, table);
     if (context.options.strategy !== 'nearest' || context.options.subscriptions === 1) return;
     this.exploration = new Exploration(
       context,
@@ -89,6 +91,7 @@ export class Feeds {
       table,
       (to, now, expected) => dialer.dial(now, to, expected),
       () => this.isNearEnough(),
+      () => isZoneNear(context.options.zone, this.candidates.shortlist(() => true)),
       now => this.membersChanged(now),
     );
   }
@@ -153,12 +156,13 @@ export class Feeds {
     if (member === undefined) return;
     member.remember({ roundTripMs: peer.roundTrip.minimumMs, measuredAt: now });
     if (this.exploration === undefined) return;
+    this.candidates.wasMeasured(member);
     this.exploration.measured(peer.id);
     // Link round trips and zone estimates change slowly, so they wait for the selection after the next probe.
     if (!peer.isLink && this.isNearer(member)) this.membersChanged(now);
   }
 
-  /** Whether the member could replace a near feed. A cheap check before the O(n) selection. */
+  /** Whether the member could replace a near feed. Cheaper than a selection. */
   private isNearer(member: Member): boolean {
     for (const id of this.near) {
       if (isClearlyNearer(member.roundTripMs, this.table.get(id)?.roundTripMs ?? Infinity)) return true;
@@ -175,25 +179,15 @@ export class Feeds {
     return DIAL_TIMEOUT_FACTOR * detectionMs(this.context.options.heartbeat);
   }
 
-  /** The live members that are not known to be observers. */
-  private forwarders(): readonly Member[] {
-    return this.table.live.filter(member => !member.history.isObserver);
-  }
-
   private select(now: number): void {
     const { id: self, zone, strategy, subscriptions: count } = this.context.options;
-    const live = this.forwarders();
-    for (const member of live) if (member.score < 0) member.score = rendezvousScore(self, member.id);
-    let candidates = live;
-    let forSlots = live;
-    if (now < this.restrictedUntil) {
-      candidates = live.filter(member => member.history.avoidUntil <= now);
-      forSlots = candidates.filter(member => member.history.passedOverUntil <= now);
-      const next = nextEnd(live, now);
-      if (next < Infinity) this.context.timers.setEarlier(this.selectTimer, next);
-    }
+    const isUsable = (member: Member) => isForwarder(member) && member.history.avoidUntil <= now;
+    const isForSlots = (member: Member) => isUsable(member) && member.history.passedOverUntil <= now;
+    this.reviewRestrictions(now);
+    const candidates = this.usableBefore(isUsable);
+    const forSlots = this.candidates.shortlist(isForSlots, this.nearHeld);
     const byStrategy = selectFeeds({ self, zone, strategy, count, near: this.nearHeld }, candidates, forSlots);
-    if (!this.context.options.isObserver) this.selectZoneFeeds(forSlots, now);
+    if (!this.context.options.isObserver) this.selectZoneFeeds(isForSlots, now);
     this.chosen = withRequired(byStrategy, this.zoneFeeds.required, zone);
     this.chosenIds = new Set(this.chosen.map(member => member.id));
     for (const id of this.dialledSince.keys()) if (!this.chosenIds.has(id)) this.dialledSince.delete(id);
@@ -209,6 +203,24 @@ export class Feeds {
     this.monitorObserver(now);
   }
 
+  /** As many of the usable members before this node on the ring as it wants feeds, in order of id. */
+  private usableBefore(isUsable: (member: Member) => boolean): Member[] {
+    const { id, subscriptions } = this.context.options;
+    const found: Member[] = [];
+    nextOnRing(id, this.table.live, -1, member => isUsable(member) && found.push(member) === subscriptions);
+    return found.sort((a, b) => (a.id < b.id ? -1 : 1));
+  }
+
+  /** Schedules a selection for when the next member may be chosen again. */
+  private reviewRestrictions(now: number): void {
+    for (const member of this.restricted) {
+      const ends = [member.history.avoidUntil, member.history.passedOverUntil].filter(end => end > now);
+      if (ends.length === 0) this.restricted.delete(member);
+      else if (isLive(member.state) && isForwarder(member))
+        this.context.timers.setEarlier(this.selectTimer, Math.min(...ends));
+    }
+  }
+
   /** Nobody subscribes to an observer, so its ring successor dials it now and then, in case its feeds have lost it. */
   private monitorObserver(now: number): void {
     const { predecessor } = this;
@@ -217,9 +229,9 @@ export class Feeds {
     this.context.timers.setEarlier(this.selectTimer, now + AVOID_MS);
   }
 
-  private selectZoneFeeds(available: readonly Member[], now: number): void {
+  private selectZoneFeeds(isAvailable: (member: Member) => boolean, now: number): void {
     const before = this.zoneFeeds.bridges;
-    this.zoneFeeds = chooseZoneFeeds(this.context.options, this.table.live, available);
+    this.zoneFeeds = chooseZoneFeeds(this.context.options, this.candidates.zones, isAvailable);
     for (const [id, classes] of before)
       if (this.zoneFeeds.bridges.get(id) !== classes) this.handoverUntil = now + HANDOVER_MS;
     this.peers.setZones(this.zoneFeeds);
@@ -263,7 +275,7 @@ export class Feeds {
     if (this.peers.subscriberCount > 0) this.unwantedSince = Infinity;
     else this.unwantedSince = Math.min(this.unwantedSince, now);
     if (now - this.unwantedSince >= UNWANTED_MS) {
-      const successor = ringSuccessor(this.context.options.id, this.forwarders());
+      const successor = nextOnRing(this.context.options.id, this.table.live, 1, isForwarder);
       if (successor !== undefined) this.dialer.dial(now, successor.endpoint, successor.id);
     }
     return this.unwantedSince === Infinity;
@@ -345,8 +357,7 @@ export class Feeds {
   /** The member is not to be chosen for a while, for all slots or some. */
   private restrict(member: Member, until: Partial<FeedHistory>, now: number): void {
     member.remember(until);
-    const { avoidUntil, passedOverUntil } = member.history;
-    this.restrictedUntil = Math.max(this.restrictedUntil, avoidUntil, passedOverUntil);
+    this.restricted.add(member);
     const peer = this.peers.get(member.id);
     if (peer !== undefined && peer.roles.isFeed) this.release(peer, now);
     this.membersChanged(now);
@@ -376,21 +387,13 @@ export class Feeds {
     if (worst === undefined) return;
     const member = this.table.get(worst.id)!;
     worst.timeliness.reset();
-    const passedOverUntil = now + REPLACED_MS;
-    member.remember({ passedOverUntil });
-    this.restrictedUntil = Math.max(this.restrictedUntil, passedOverUntil);
+    member.remember({ passedOverUntil: now + REPLACED_MS });
+    this.restricted.add(member);
     // The old feed stays until its replacement is active.
     this.membersChanged(now);
   }
 }
 
-/** When the next member may be chosen again; Infinity when all may be. */
-function nextEnd(members: readonly Member[], now: number): number {
-  let end = Infinity;
-  for (const member of members) {
-    const { avoidUntil, passedOverUntil } = member.history;
-    if (avoidUntil > now && avoidUntil < end) end = avoidUntil;
-    if (passedOverUntil > now && passedOverUntil < end) end = passedOverUntil;
-  }
-  return end;
+function isForwarder({ history }: Member): boolean {
+  return !history.isObserver;
 }

@@ -1,9 +1,8 @@
-import { isObserverId, type NodeId } from '../base/node-id.js';
+import { nextOnRing, type NodeId, positionAfter } from '../base/node-id.js';
 import { type EngineOptions, usesBridges } from '../context/engine-options.js';
 import type { ZoneLayout } from '../peers/peer-table.js';
 import { ORIGIN_CLASSES } from '../wire/frame.js';
 import type { Candidate } from './candidate.js';
-import { ringPredecessor } from './feed-selection.js';
 
 /** Max bridges between two zones. Each carries a share of the origins, and stands by for the others. */
 const MAX_BRIDGES = 3;
@@ -35,42 +34,43 @@ type Chooser = Pick<EngineOptions, 'id' | 'zone' | 'strategy' | 'subscriptions'>
  * Derives this node's bridges from the member list. Of two zones, the larger subscribes to the smaller, and its members
  * take turns as hubs in order of id. So nodes with the same list agree without an election.
  *
- * @param members all other live members, in order of id.
- * @param available those that may be chosen now, in the same order.
+ * @param rings each zone's other live members in order of id, without observers.
+ * @param isAvailable whether a member may be chosen now.
  */
 export function chooseZoneFeeds<T extends Candidate>(
   self: Chooser,
-  members: readonly T[],
-  available: readonly T[],
+  rings: ReadonlyMap<string, { readonly items: readonly T[] }>,
+  isAvailable: (member: T) => boolean,
 ): ZoneFeeds<T> {
-  if (members.every(({ id, zone }) => zone === self.zone || isObserverId(id))) return NO_ZONE_FEEDS;
-  const zones = zonesBySize(self, members);
-  const capacities = zones.map(({ ids }) => capacityOf(ids.length, zones.length, self.subscriptions));
+  const neighbours = rings.get(self.zone)?.items ?? [];
+  const hubs = neighbours.length + 1;
+  const zones = [...new Set([self.zone, ...rings.keys()])]
+    .map(name => ({ name, size: name === self.zone ? hubs : rings.get(name)!.items.length }))
+    .sort((a, b) => a.size - b.size || (a.name < b.name ? -1 : 1));
+  if (zones.length === 1) return NO_ZONE_FEEDS;
+  const capacities = zones.map(({ size }) => capacityOf(size, zones.length, self.subscriptions));
   const isBridged = capacities.every((capacity, i) => (i === 0 ? capacity.asFeed : capacity.asSubscriber) > 0);
-  const predecessor = ringPredecessor(
-    self.id,
-    available.filter(({ zone }) => zone === self.zone),
-  );
+  const predecessor = nextOnRing(self.id, neighbours, -1, isAvailable);
   const required = predecessor === undefined ? [] : [predecessor];
   const bridges = new Map<NodeId, number>();
   const rank = zones.findIndex(({ name }) => name === self.zone);
-  const hubs = zones[rank]!.ids;
+  const ownTurn = positionAfter(self.id, neighbours);
   let turn = 0;
-  for (const [other, { name, ids }] of zones.slice(0, isBridged ? rank : 0).entries()) {
-    const count = Math.min(MAX_BRIDGES, hubs.length, capacities[rank]!.asSubscriber, capacities[other]!.asFeed);
+  for (const [other, { name, size }] of zones.slice(0, isBridged ? rank : 0).entries()) {
+    const ends = rings.get(name)!.items;
+    const count = Math.min(MAX_BRIDGES, hubs, capacities[rank]!.asSubscriber, capacities[other]!.asFeed);
     for (let index = 0; index < count; index++) {
       // Other strategies need only one link for the events that are restricted to the other zone.
-      if (hubs[turn++ % hubs.length] !== self.id || (index > 0 && !usesBridges(self.strategy))) continue;
-      const from = ids[((rank - other - 1) * count + index) % ids.length]!;
-      const ends = available.filter(({ zone }) => zone === name);
-      const end = ends.find(({ id }) => id >= from) ?? ends[0];
+      if (turn++ % hubs !== ownTurn || (index > 0 && !usesBridges(self.strategy))) continue;
+      const first = ends[((rank - other - 1) * count + index) % size]!;
+      const end = isAvailable(first) ? first : nextOnRing(first.id, ends, 1, isAvailable);
       if (end === undefined) continue;
       required.push(end);
       if (self.strategy === 'hub-and-spoke') bridges.set(end.id, classesOf(index, count));
       else if (self.strategy === 'prefer-local') bridges.set(end.id, ALL_CLASSES);
     }
   }
-  return { hasOtherZones: true, isAloneInZone: hubs.length === 1, isBridged, required, bridges };
+  return { hasOtherZones: true, isAloneInZone: hubs === 1, isBridged, required, bridges };
 }
 
 /** Replaces some of the strategy's feeds by the required ones: the last of the same side, local or remote, if possible. */
@@ -85,20 +85,6 @@ export function withRequired<T extends Candidate>(chosen: readonly T[], required
     if (slot >= 0) feeds[slot] = member;
   }
   return feeds;
-}
-
-/** Each zone's ids in order, this node's included. The smallest zone comes first. */
-function zonesBySize(self: Chooser, members: readonly Candidate[]): { name: string; ids: NodeId[] }[] {
-  const byZone = new Map<string, NodeId[]>([[self.zone, [self.id]]]);
-  for (const { id, zone } of members) {
-    if (isObserverId(id)) continue;
-    if (!byZone.has(zone)) byZone.set(zone, []);
-    byZone.get(zone)!.push(id);
-  }
-  byZone.get(self.zone)!.sort();
-  return [...byZone]
-    .map(([name, ids]) => ({ name, ids }))
-    .sort((a, b) => a.ids.length - b.ids.length || (a.name < b.name ? -1 : 1));
 }
 
 /** How many bridges a zone of this size can keep with each other zone, at either end. */

@@ -23,12 +23,9 @@ export function answerChallenge(reader: MessagePackReader, writer: MessagePackWr
   return token === undefined ? undefined : writePathToken(writer, Frame.pathResponse, token);
 }
 
-/** Migrates the peer to the address that echoed its token, unless it is a size probe's. Returns whether it moved. */
-export function acceptResponse(peer: Peer, from: Endpoint, reader: MessagePackReader, now: number): boolean {
+/** Returns the address that has echoed the peer's token, unless that token is a size probe's. */
+export function acceptResponse(peer: Peer, from: Endpoint, reader: MessagePackReader, now: number): Endpoint | undefined {
   const token = readPathToken(reader);
-  if (token === undefined || peer.datagramSize.answered(token)) return false;
-  const validated = peer.address.validate(from, token, now);
-  if (validated === undefined) return false;
-  peer.moveTo(validated, now);
-  return true;
+  if (token === undefined || peer.datagramSize.answered(token)) return undefined;
+  return peer.address.validate(from, token, now);
 }

@@ -1,3 +1,4 @@
+import { EndpointIndex } from '../base/endpoint-index.js';
 import { type Endpoint, sameEndpoint } from '../base/endpoint.js';
 import { Fifo } from '../base/fifo.js';
 import { MAX_FRAME_BYTES } from '../base/limits.js';
@@ -33,6 +34,9 @@ export interface PeerTableListener {
 export class PeerTable {
   private readonly byId = new Map<NodeId, Peer>();
   private readonly bySession = new Map<number, Peer>();
+  private readonly byEndpoint = new EndpointIndex<Peer>();
+  /** The peers that were found at another address than the member table had. */
+  private readonly displaced = new Set<Peer>();
   /** Feeds and subscribers. Not to be changed from outside. */
   readonly links: Peer[] = [];
   /** The links that carry broadcasts. Not to be changed from outside. */
@@ -115,10 +119,25 @@ export class PeerTable {
     return this.byId.values();
   }
 
+  at({ address, port }: Endpoint): readonly Peer[] {
+    return this.byEndpoint.at(address, port);
+  }
+
+  move(peer: Peer, endpoint: Endpoint, now: number): void {
+    this.byEndpoint.delete(peer);
+    peer.moveTo(endpoint, now);
+    this.byEndpoint.add(peer);
+  }
+
+  foundAway(peer: Peer, listed: Endpoint): void {
+    peer.address.foundAwayFrom(listed);
+    this.displaced.add(peer);
+  }
+
   /** Peers, except `but`, that are listed at this address and reached at another. */
   knownAt(endpoint: Endpoint, but?: NodeId): Peer[] {
     const isIt = (peer: Peer) => peer.address.listedAt !== undefined && sameEndpoint(peer.address.listedAt, endpoint);
-    return [...this.all()].filter(peer => peer.id !== but && isIt(peer));
+    return [...this.displaced].filter(peer => peer.id !== but && isIt(peer));
   }
 
   /** Attaches a session to its peer, creating the peer if needed. */
@@ -138,7 +157,7 @@ export class PeerTable {
     this.demote(known, known.current, now);
     known.current = session;
     known.attachedAt = now;
-    known.moveTo(endpoint, now);
+    this.move(known, endpoint, now);
     known.zone = zone;
     known.address.cancelChallenge();
     return known;
@@ -185,6 +204,8 @@ export class PeerTable {
     this.dropSession(peer.current);
     if (peer.previous !== undefined) this.dropSession(peer.previous);
     this.byId.delete(peer.id);
+    this.byEndpoint.delete(peer);
+    this.displaced.delete(peer);
   }
 
   setZones({ hasOtherZones, isBridged, isAloneInZone }: ZoneLayout): void {
@@ -286,6 +307,7 @@ export class PeerTable {
     );
     session.spreadRekey();
     this.byId.set(peer.id, peer);
+    this.byEndpoint.add(peer);
     this.bySession.set(session.index, peer);
     return peer;
   }

@@ -1,8 +1,9 @@
-import { type Endpoint, sameEndpoint } from '../base/endpoint.js';
+import type { Endpoint } from '../base/endpoint.js';
 import type { NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
 import { usesBridges } from '../context/engine-options.js';
 import { SpeculationBudget } from '../context/speculation-budget.js';
+import type { DialResult } from '../crypto/handshake/handshake-events.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
 import type { IndirectProbes } from '../membership/indirect-probes.js';
 import type { MemberTable } from '../membership/member-table.js';
@@ -14,6 +15,7 @@ import { Capability } from '../wire/hello-payload.js';
 import { MessagePackReader } from '../wire/message-pack-reader.js';
 import { readRelayed, readUnicastAck, readUnicastData, STEP_FLAG } from '../wire/unicast-frames.js';
 import { Connection, type ConnectionHost, type UnicastMessage } from './connection.js';
+import { DialQueue } from './dial-queue.js';
 import { EarlyData } from './early-data.js';
 import type { IncompleteUnicast } from './message-framing.js';
 import type { QueuedMessage } from './message-queue.js';
@@ -26,7 +28,7 @@ const HELPERS = 2;
 /** Assumed while no link into a member's zone has been measured, ms. */
 const DEFAULT_ROUND_TRIP_MS = 100;
 
-/** Departed members whose receive offset is kept. */
+/** Departed members whose receive offset is kept. A larger cluster keeps all, because a partition may heal. */
 const MAX_DEPARTED = 4_096;
 
 /** Reliable, at-most-once messages to single members, ordered within a lane. See docs/internals/protocol/unicast.md. */
@@ -38,6 +40,7 @@ export class Unicast implements ConnectionHost {
   readonly relays: Relays;
   readonly early: EarlyData;
   readonly zoneRoute: ZoneRoute;
+  private readonly dials: DialQueue;
   private readonly reader = new MessagePackReader();
   private readonly connections = new Map<NodeId, Connection>();
   private readonly departed = new Set<NodeId>();
@@ -53,6 +56,7 @@ export class Unicast implements ConnectionHost {
     private readonly probes: IndirectProbes,
     readonly transmits: Transmits,
   ) {
+    this.dials = new DialQueue(members, handshakes, (id, now) => this.startDial(id, now));
     this.relays = new Relays(context, peers, members, (id, now) => this.dial(id, now));
     this.zoneRoute = new ZoneRoute(context, peers, members, this);
     this.early = new EarlyData(context, transmits, (from, frame, now) => this.onEarly(from, frame, now));
@@ -142,11 +146,13 @@ export class Unicast implements ConnectionHost {
 
   /** Tops up the outboxes. Called before each datagram is packed, so that the messages of one turn share frames. */
   sendPending(now: number): void {
+    this.dials.startWaiting(now);
     if (this.active.size === 0) return;
     for (const connection of this.active) if (connection.transmit(now)) this.active.delete(connection);
   }
 
   peerConnected(peer: Peer): void {
+    this.dials.connected(peer.id);
     this.failReplaced(peer.id, peer.endpoint);
     if (this.connections.has(peer.id)) this.early.renew(peer);
     this.connections.get(peer.id)?.resume(peer);
@@ -155,17 +161,14 @@ export class Unicast implements ConnectionHost {
 
   /** A node has answered at the endpoint, so the process of any other member there must have ended. */
   failReplaced(newcomer: NodeId, endpoint: Endpoint): void {
-    for (const { id, hasStream } of this.connections.values()) {
-      if (!hasStream || id === newcomer || !this.isAt(id, endpoint)) continue;
-      this.context.events.push({ type: 'unicast_failed', id, reason: 'replaced' });
-    }
+    for (const { id } of this.streamsAt(endpoint))
+      if (id !== newcomer) this.context.events.push({ type: 'unicast_failed', id, reason: 'replaced' });
   }
 
   /** Members at the endpoint are silent until they acknowledge a probe. */
   portClosed(endpoint: Endpoint, now: number): void {
-    for (const connection of this.connections.values()) {
-      if (!connection.hasStream || connection.path.state !== 'responsive' || !this.isAt(connection.id, endpoint))
-        continue;
+    for (const connection of this.streamsAt(endpoint)) {
+      if (connection.path.state !== 'responsive') continue;
       connection.probe(now);
       connection.path.fallSilent(this.peers.get(connection.id) !== undefined);
     }
@@ -233,9 +236,7 @@ export class Unicast implements ConnectionHost {
   }
 
   dial(id: NodeId, now: number): void {
-    const endpoint = this.members.get(id)?.endpoint;
-    const roundTripMs = this.expectedRoundTripMs(id) + this.context.pressure.retryMs(id, now);
-    if (endpoint !== undefined) this.handshakes.dial(now, endpoint, id, roundTripMs);
+    this.dials.dial(id, now);
   }
 
   probeIndirectly(id: NodeId, round: number): void {
@@ -244,6 +245,12 @@ export class Unicast implements ConnectionHost {
     for (let i = 0; i < Math.min(HELPERS, others.length); i++) {
       this.probes.request(others[(round + i) % others.length]!, id);
     }
+  }
+
+  private startDial(id: NodeId, now: number): DialResult | undefined {
+    const endpoint = this.members.get(id)?.endpoint;
+    const roundTripMs = this.expectedRoundTripMs(id) + this.context.pressure.retryMs(id, now);
+    return endpoint && this.handshakes.dial(now, endpoint, id, roundTripMs);
   }
 
   private onEarly(from: NodeId, frame: Uint8Array, now: number): void {
@@ -274,15 +281,17 @@ export class Unicast implements ConnectionHost {
     this.early.erase(connection.id);
     this.departed.delete(connection.id);
     this.departed.add(connection.id);
-    if (this.departed.size <= MAX_DEPARTED) return;
+    if (this.departed.size <= Math.max(MAX_DEPARTED, this.members.peakCount)) return;
     const oldest = this.departed.values().next().value!;
     this.departed.delete(oldest);
     const hasReturned = this.members.isLive(oldest) || this.connections.get(oldest)?.hasStream === true;
     if (!hasReturned) this.connections.delete(oldest);
   }
 
-  private isAt(id: NodeId, endpoint: Endpoint): boolean {
-    const known = (this.peers.get(id) ?? this.members.get(id))?.endpoint;
-    return known !== undefined && sameEndpoint(known, endpoint);
+  /** A peer's endpoint outranks the one in the member table. */
+  private streamsAt(endpoint: Endpoint): Connection[] {
+    const listed = this.members.at(endpoint.address, endpoint.port).filter(({ id }) => this.peers.get(id) === undefined);
+    const connections = [...listed, ...this.peers.at(endpoint)].flatMap(({ id }) => this.connections.get(id) ?? []);
+    return connections.filter(({ hasStream }) => hasStream);
   }
 }

@@ -53,6 +53,15 @@ export class Handshakes {
     return this.initiator.dial(now, to, expectedId, roundTripMs);
   }
 
+  get pendingDials(): number {
+    return this.initiator.size;
+  }
+
+  /** Ends the pending dial to this node, if there is one, without an event. */
+  cancel(to: Endpoint, id: NodeId): void {
+    this.initiator.cancel(to, id);
+  }
+
   /** Sends a Hello at once, to find out who is at an address. Connects to any accepted node but the `occupant`. */
   hail(now: number, to: Endpoint, occupant: NodeId | undefined): void {
     this.initiator.hail(now, to, occupant);

@@ -1,5 +1,6 @@
 import { readUint32 } from '../../base/byte-order.js';
 import { type Endpoint, formatEndpoint } from '../../base/endpoint.js';
+import { MAX_CLUSTER_SIZE } from '../../base/limits.js';
 import type { NodeId } from '../../base/node-id.js';
 import { randomUnit } from '../../base/random.js';
 import sodium from '../../base/sodium.cjs';
@@ -46,7 +47,7 @@ const OKBOSS_RESEND_MS = 10_000;
 const REDIAL_AFTER_MS = 5_000;
 
 /** Addresses remembered. When that many were dialled in 5 s, further dials are refused rather than forgotten. */
-export const MAX_RECENT_DIALS = 4_096;
+export const MAX_RECENT_DIALS = 2 * MAX_CLUSTER_SIZE;
 
 /** The side that dials. A packet that fails any check leaves the handshake as it was: the first good one wins. */
 export class Initiator {
@@ -62,6 +63,10 @@ export class Initiator {
     private readonly outbox: HandshakeOutbox,
   ) {
     this.keyring = options.keyring;
+  }
+
+  get size(): number {
+    return this.byAddress.size;
   }
 
   /** Whether node `id` has answered a pending handshake after `since`. */
@@ -90,6 +95,11 @@ export class Initiator {
     this.byAddress.set(pending.address, pending);
     this.newHello(now, pending);
     return 'started';
+  }
+
+  cancel(to: Endpoint, id: NodeId): void {
+    const pending = this.byAddress.get(formatEndpoint(to));
+    if (pending?.expectedId === id) this.forget(pending);
   }
 
   /** The caller sets the pace, so neither the backoff nor the redial limit applies. */

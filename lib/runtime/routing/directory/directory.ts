@@ -1,8 +1,9 @@
-import { type GwyhEngine, type NodeId, put, Timer } from '../../../engine/index.js';
+import { type GwyhEngine, type Member, nextOnRing, type NodeId, put, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { nearestName } from '../../config/spelling.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { Messenger } from '../../messaging/messenger.js';
+import { ChangeLog } from './change-log.js';
 import { Supports } from './features.js';
 import {
   type Base,
@@ -39,7 +40,7 @@ const SPREAD_MS = 10_000;
 /** After a fault, new links are told of all profiles for this long, ms. */
 const REPAIR_MS = 60_000;
 
-/** Profiles kept of nodes that are down or not yet known as members. */
+/** Profiles kept of nodes that are down or not yet known as members. A larger cluster keeps one for each member. */
 const MAX_ABSENT = 4_096;
 const MAX_WANTED = 20_000;
 
@@ -75,6 +76,9 @@ interface Wanted extends ProfileReference {
 
 /** The profiles of all members, spread by gossip over unicast. Silent unless a profile or the membership changes. */
 export class Directory {
+  /** Also called when the profile of a live member has changed. */
+  onProfile: ((id: NodeId) => void) | undefined;
+  private readonly log = new ChangeLog<Entry>();
   private readonly entries = new Map<NodeId, Entry>();
   private readonly absent = new Set<NodeId>();
   private readonly unsupported = new Set<NodeId>();
@@ -220,6 +224,10 @@ export class Directory {
     return true;
   }
 
+  private get maxAbsent(): number {
+    return Math.max(MAX_ABSENT, this.engine.peakMemberCount);
+  }
+
   private receiveProfiles(from: NodeId, body: Uint8Array): boolean {
     const records = this.decoder.decode(body);
     if (records === undefined) return false;
@@ -281,7 +289,7 @@ export class Directory {
       if (source === undefined) {
         this.wanted.delete(author);
         this.unanswered.set(author, wanted);
-        if (this.unanswered.size > MAX_ABSENT) this.unanswered.delete(this.unanswered.keys().next().value!);
+        if (this.unanswered.size > this.maxAbsent) this.unanswered.delete(this.unanswered.keys().next().value!);
       } else if (source !== author || authorsAsked < MAX_AUTHORS_ASKED) {
         if (source === author) authorsAsked++;
         wanted.sources.delete(source);
@@ -327,18 +335,22 @@ export class Directory {
     if (version >= (wanted?.version ?? 0)) this.wanted.delete(author);
     if (this.messenger.isLive(author)) {
       this.announceSoon();
+      this.onProfile?.(author);
       this.onChange(author, JSON.stringify(tags) !== JSON.stringify(record.tags));
     } else this.markAbsent(author);
   }
 
   private replace(record: ProfileRecord, holders?: Set<NodeId>): void {
-    const before = this.entries.get(record.author)?.record ?? record;
+    const former = this.entries.get(record.author);
+    if (former !== undefined) this.log.delete(former);
+    const before = former?.record ?? record;
     if (before !== record) this.replaced.push({ ...before, catalog: { json: before.catalog.json } });
     if (this.replaced.length > MAX_REPLACED) this.replaced.shift();
     const isAnnounced = record.version > 0;
     if (isAnnounced) this.changes++;
     const change = isAnnounced ? this.changes : 0;
-    this.entries.set(record.author, { record, change, at: this.scheduler.now(), holders });
+    const entry = put(this.entries, record.author, { record, change, at: this.scheduler.now(), holders });
+    if (isAnnounced) this.log.add(entry);
   }
 
   private findBase({ author, version }: ProfileReference): Base | undefined {
@@ -357,27 +369,13 @@ export class Directory {
     return entry.edited.line;
   }
 
-  /**
-   * Finds bases for edits, by catalog and by service: the earliest profile that the receiver has not asked for, and so
-   * has.
-   */
-  private findReplicas(asked: ReadonlyMap<NodeId, number>): Map<string, Entry> {
-    const replicas = new Map<string, Entry>();
-    let latest = 0;
-    for (const author of asked.keys()) latest = Math.max(latest, this.entries.get(author)?.change ?? 0);
-    for (const [author, entry] of this.entries) {
-      if (entry.change === 0 || asked.has(author) || this.absent.has(author)) continue;
-      for (const key of [entry.record.catalog.json, entry.record.name?.service ?? ''])
-        if (entry.change < (replicas.get(key)?.change ?? latest)) replicas.set(key, entry);
-    }
-    return replicas;
-  }
-
   private markAbsent(id: NodeId): void {
     this.absent.add(id);
-    if (this.absent.size <= MAX_ABSENT) return;
+    this.log.retire(this.entries.get(id)!);
+    if (this.absent.size <= this.maxAbsent) return;
     const oldest = this.absent.values().next().value!;
     this.absent.delete(oldest);
+    this.log.delete(this.entries.get(oldest)!);
     this.entries.delete(oldest);
   }
 
@@ -396,14 +394,15 @@ export class Directory {
     this.beforeProfiles(to);
     const versions = new Map(references.map(({ author, version }) => [author, version]));
     const takesEdits = Supports.catalogEdits(this.engine.peer(to), this.profileOf(to).catalog.interest);
-    let replicas: Map<string, Entry> | undefined;
+    const latest = records.reduce((most, { author }) => Math.max(most, this.entries.get(author)!.change), 0);
+    // The receiver has the earlier profiles that it has not asked for.
+    const findReplica = this.log.replicaFinder(latest, versions);
     const lines = new Map<Catalog, string>();
     const lineOf = (record: ProfileRecord): string => {
       const version = versions.get(record.author)!;
       if (!takesEdits || version === WHOLE) return record.catalog.json;
-      replicas ??= this.findReplicas(versions);
       // A starting node's catalog equals no other yet, but resembles those of its service.
-      const replica = replicas.get(record.catalog.json) ?? (version === 0 && replicas.get(record.name?.service ?? ''));
+      const replica = findReplica(record.catalog.json) ?? (version === 0 && findReplica(record.name?.service ?? ''));
       if (!replica) return this.editedLineOf(record, version);
       if (!lines.has(record.catalog)) lines.set(record.catalog, encodeEdited(record.catalog, replica.record));
       return lines.get(record.catalog)!;
@@ -423,10 +422,7 @@ export class Directory {
     if (oldest >= this.changes) return;
     this.pausedUntil = now + Math.min(MAX_PAUSE_MS, this.engine.members.length * PAUSE_MS_PER_MEMBER);
     const own = this.entries.get(this.messenger.self.id)!;
-    const changed = [...this.entries.values()].filter(
-      ({ change, record }) => change > oldest && !this.absent.has(record.author),
-    );
-    changed.sort((a, b) => a.change - b.change);
+    const changed = this.log.after(oldest).filter(({ record }) => !this.absent.has(record.author));
     for (const { to, announced } of neighbours) {
       // Saves a round trip. The `have` that follows makes the neighbour ask if it had to skip this message.
       if (own.change > announced)
@@ -455,22 +451,12 @@ export class Directory {
   /** Links change all the time. Listing every profile for each would cost the square of the cluster's size. */
   private spareOldProfiles(id: NodeId, before: number): void {
     if (this.engine.member(id)!.changedAt >= before) return;
-    let last = 0;
-    for (const { change, at } of this.entries.values()) if (at < before) last = Math.max(last, change);
-    this.announced.set(id, last);
+    this.announced.set(id, this.log.lastChangeBefore(before));
     this.spared.add(id);
   }
 
   private nextInRing(): NodeId | undefined {
-    const { members } = this.engine;
-    const first = Math.max(
-      0,
-      members.findIndex(({ id }) => id > this.messenger.self.id),
-    );
-    for (let i = 0; i < members.length; i++) {
-      const { id, state } = members[(first + i) % members.length]!;
-      if (state === 'up' && !this.isUnsupported(id)) return id;
-    }
-    return undefined;
+    const isNeighbour = ({ id, state }: Member): boolean => state === 'up' && !this.isUnsupported(id);
+    return nextOnRing(this.messenger.self.id, this.engine.members, 1, isNeighbour)?.id;
   }
 }

@@ -11,6 +11,7 @@ import {
   REMEASURE_MS,
   SLOW_PROBE_MS,
 } from '../../../../lib/engine/overlay/exploration.js';
+import { isZoneNear } from '../../../../lib/engine/overlay/nearest.js';
 import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
@@ -39,6 +40,7 @@ beforeEach(() => {
       return 'started';
     },
     () => isNearEnough,
+    () => isZoneNear('here', table.live),
     () => ticks++,
   );
 });

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { randomNodeId } from '../../../../lib/engine/base/node-id.js';
 import { STRATEGIES, type Strategy } from '../../../../lib/engine/context/engine-options.js';
 import type { Candidate } from '../../../../lib/engine/overlay/candidate.js';
+import { nextOnRing } from '../../../../lib/engine/base/node-id.js';
 import {
   PREFERRED_RATIO,
   ringPredecessor,
-  ringSuccessor,
   selectFeeds,
 } from '../../../../lib/engine/overlay/feed-selection.js';
 import { rendezvousScore } from '../../../../lib/engine/overlay/rendezvous.js';
@@ -151,14 +151,11 @@ describe('the successor on the ring', () => {
   it('is the one whose predecessor we are', () => {
     const ring = [2, 4, 6].map(number => ({ id: idOf(number), zone: 'a', score: 0 }));
     for (const self of ring) {
-      const successor = ringSuccessor(
-        self.id,
-        ring.filter(other => other !== self),
-      )!;
+      const successor = nextOnRing(self.id, ring.filter(other => other !== self), 1, () => true      )!;
       const others = ring.filter(other => other !== successor);
       expect(ringPredecessor(successor.id, others)).toBe(self);
     }
-    expect(ringSuccessor(idOf(1), [])).toBeUndefined();
+    expect(nextOnRing(idOf(1), [], 1, () => true)).toBeUndefined();
   });
 });
 

@@ -19,6 +19,10 @@ function clusterOf(sizes: number[], observers = 0) {
   ].toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
+function ringsOf(members) {
+  return new Map(members.map(({ zone }) => [zone, { items: members.filter(member => member.zone === zone) }]));
+}
+
 /** What each node of the cluster chooses. */
 function choose(cluster, strategy = 'hub-and-spoke') {
   return cluster
@@ -28,7 +32,7 @@ function choose(cluster, strategy = 'hub-and-spoke') {
         .filter(node => node !== self)
         .map(node => ({ ...node, score: rendezvousScore(self.id, node.id) }));
       const available = members.filter(({ isObserver }) => !isObserver);
-      const plan = chooseZoneFeeds({ ...self, strategy, subscriptions: 5 }, members, available);
+      const plan = chooseZoneFeeds({ ...self, strategy, subscriptions: 5 }, ringsOf(available), () => true);
       const byStrategy = selectFeeds({ self: self.id, zone: self.zone, strategy, count: 5 }, available);
       return { self, ...plan, feeds: withRequired(byStrategy, plan.required, self.zone) };
     });

@@ -27,8 +27,11 @@ function challenge(from: Endpoint, now = 0): Uint8Array | undefined {
   return token;
 }
 
-const respond = (from: Endpoint, token: unknown) =>
-  acceptResponse(peer, from, frameReader([Frame.pathResponse, token]).reader, 0);
+function respond(from: Endpoint, token: unknown) {
+  const validated = acceptResponse(peer, from, frameReader([Frame.pathResponse, token]).reader, 0);
+  if (validated !== undefined) lab.peers.move(peer, validated, 0);
+  return validated !== undefined;
+}
 
 describe('a peer that is heard from a new address', () => {
   it('is moved there once the address has brought back its token', () => {

@@ -42,7 +42,7 @@ describe('a peer', () => {
   ])('listed at %s and answering from %s may have moved: %s', (known, address, mayHaveMoved) => {
     const peer = lab.meet(1, { endpoint: { address, port: 6969 } });
     expect(peer.address.mayHaveMoved).toBe(false);
-    peer.address.listedAt = { address: known, port: 6969 };
+    lab.peers.foundAway(peer, { address: known, port: 6969 });
     expect(peer.address.mayHaveMoved).toBe(mayHaveMoved);
     expect(lab.peers.knownAt({ address: known, port: 6969 })).toEqual([peer]);
     expect(lab.peers.knownAt({ address: known, port: 6969 }, peer.id)).toEqual([]);

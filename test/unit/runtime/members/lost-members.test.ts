@@ -17,6 +17,7 @@ function change(type, id, fields = {}) {
   lost.memberChanged({ type, member }, 1_000 * seconds);
 }
 
+const live = () => [...members.values()].filter(({ state }) => state === 'up' || state === 'suspect');
 const list = (...hosts) => lost.seedListed(SEED, hosts.map(endpointOf), 1_000 * seconds);
 
 /** Lets these seconds pass, and returns the members that keep the node partitioned. */
@@ -44,7 +45,8 @@ beforeEach(() => {
     seeds: [SEED],
     isOwnAddress: ({ address }) => address === 'self',
     uptimeOf: () => 0,
-    instances: () => [...members.values()].filter(({ state }) => state === 'up' || state === 'suspect'),
+    instances: live,
+    instancesAt: (address, port) => live().filter(({ endpoint }) => endpoint.address === address && endpoint.port === port),
     serviceOf: id => members.get(id)?.service ?? 'shop',
     nameOf: id => id,
     hasLeft: id => members.get(id).state === 'left',

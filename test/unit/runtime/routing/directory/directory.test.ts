@@ -21,7 +21,8 @@ function createDirectory() {
   const members = [NEXT, LINK, OLD, RECENT].map(id => ({ id, state: 'up', changedAt: 0 }));
   const unacknowledged = new Set();
   const unicast = { queuedFor: id => (unacknowledged.has(id) ? 50 : 0) };
-  const engine = { members, links: [], unicast, member: id => members.find(each => each.id === id), peer() {} };
+  const member = id => members.find(each => each.id === id);
+  const engine = { members, peakMemberCount: members.length, links: [], unicast, member, peer() {} };
   const sent = [];
   const messenger = {
     self: { id: SELF },
