@@ -69,7 +69,7 @@ export class GwyhEngine {
     counters.bytesReceived += datagram.length;
     const session = sessions.match(datagram);
     if (session === undefined) {
-      if (!unicast.early.receive(datagram, now)) connectionSetup.receive(from, datagram, now);
+      if (!unicast.early.receive(datagram, now)) connectionSetup.receive(from, datagram, now, waitedMs);
       return;
     }
     const wasConfirmed = session.confirmed;

@@ -1,5 +1,6 @@
 import { DATA_OVERHEAD, MAX_CLUSTER_SIZE } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
+import { put } from '../base/put.js';
 import { type RandomFill, randomUint32 } from '../base/random.js';
 import { readMaskedHeader, unmasked } from './data-header.js';
 import type { Keyring } from './keyring.js';
@@ -22,6 +23,15 @@ const SESSION_TABLE_LIMITS = {
   maxPerNode: 4,
 };
 
+/**
+ * A packet's counter is never this far ahead. Among thousands of sessions, the random start of a handshake datagram
+ * can name one by chance, and so would each unchanged retransmission. Its counter then gives it away.
+ */
+const MAX_COUNTER_LEAD = 2 ** 24;
+
+/** Removed sessions whose packets are still recognized. */
+const MAX_ENDED = 1_024;
+
 export type SessionTableLimits = Readonly<typeof SESSION_TABLE_LIMITS>;
 
 /**
@@ -39,6 +49,8 @@ export class SessionTable {
   /** Expiry of each session added unconfirmed, soonest first. It may have been confirmed since. */
   private readonly unconfirmed = new Map<Session, number>();
   private readonly perNode = new Map<NodeId, number>();
+  /** The key ids of the latest removed sessions, by index. */
+  private readonly ended = new Map<number, string>();
   private headerKeys: HeaderKey[] = [];
   private nextExpiry = Infinity;
   private readonly dropped: Session[] = [];
@@ -119,6 +131,7 @@ export class SessionTable {
     session.wipe();
     if (!this.has(session)) return;
     this.sessions.delete(session.index | 0);
+    put(this.ended, session.index | 0, session.keyId, MAX_ENDED);
     if (this.unconfirmed.delete(session)) this.refreshExpiry();
     const slots = this.perNode.get(session.remoteId)! - 1;
     if (slots === 0) this.perNode.delete(session.remoteId);
@@ -138,12 +151,20 @@ export class SessionTable {
       const candidate = this.headerKeys[i]!;
       readMaskedHeader(datagram, candidate.key);
       const session = this.sessions.get(unmasked.index | 0);
-      if (session !== undefined && session.keyId === candidate.id) {
+      if (session?.keyId === candidate.id && unmasked.counter - session.highestReceived < MAX_COUNTER_LEAD) {
         this.lastCounter = unmasked.counter;
         return session;
       }
     }
     return undefined;
+  }
+
+  /** Whether the datagram names a session that has been removed, under a key that is still in use. */
+  namesEnded(datagram: Uint8Array): boolean {
+    return this.headerKeys.some(({ id, key }) => {
+      readMaskedHeader(datagram, key);
+      return this.ended.get(unmasked.index | 0) === id;
+    });
   }
 
   /** Drops sessions that were not confirmed in time. */

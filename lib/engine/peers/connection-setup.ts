@@ -71,9 +71,9 @@ export class ConnectionSetup {
   }
 
   /** A datagram that belongs to no session. */
-  receive(from: Endpoint, datagram: Uint8Array, now: number): void {
+  receive(from: Endpoint, datagram: Uint8Array, now: number, waitedMs = 0): void {
     if (datagram.length < DATA_OVERHEAD) return this.context.counters.drop('short');
-    const drop = this.handshakes.receive(now, from, datagram);
+    const drop = this.handshakes.receive(now, from, datagram, waitedMs);
     if (drop !== undefined) this.context.counters.drop('unreadable');
     this.drain(now);
   }
@@ -144,6 +144,8 @@ export class ConnectionSetup {
       case 'undecryptable':
         // From a member, this indicates a discarded session rather than a wrong key.
         if (this.listener.isMember(event.endpoint)) return;
+        // A starved node discards sessions with nodes that are not members yet, or no longer.
+        if (this.sessions.namesEnded(event.datagram)) return;
         this.context.events.push({ type: 'no_key_fits', endpoint: event.endpoint });
         return;
       case 'clock_skew':

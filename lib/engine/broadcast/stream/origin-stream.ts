@@ -102,7 +102,8 @@ export class OriginStream {
     expectedFrom: number,
     now: number,
   ) {
-    this.idBytes = idBytes.slice();
+    // The slice of a Buffer would keep its whole datagram alive.
+    this.idBytes = new Uint8Array(idBytes);
     this.id = nodeIdFromBytes(idBytes);
     this.tag = streamTag(idBytes, boot);
     this.position = new StreamPosition(this.id, boot);

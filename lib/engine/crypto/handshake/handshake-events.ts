@@ -87,7 +87,7 @@ export type HandshakeEvent = Readonly<
   /** A node that the dial does not accept has answered. Emitted once; the dial goes on in case of a replay. */
   | { type: 'other_answered'; endpoint: Endpoint; id: NodeId; expectedId: NodeId | undefined }
   /** No key opens a handshake-sized datagram. Emitted at most every 10 s. */
-  | { type: 'undecryptable'; endpoint: Endpoint }
+  | { type: 'undecryptable'; endpoint: Endpoint; datagram: Uint8Array }
   /** An authentic Hello exceeded the clock skew limit. `skewMs` is remote minus local. Emitted at most every 10 s. */
   | { type: 'clock_skew'; endpoint: Endpoint; skewMs: number }
 >;

@@ -80,16 +80,17 @@ export class Handshakes {
   /**
    * Handles a datagram that matched no session. Returns undefined when it was a valid step of a handshake, else why it
    * was dropped. Nothing invalid is ever answered.
+   * @param waitedMs how long it may have waited for this host.
    */
-  receive(now: number, from: Endpoint, datagram: Uint8Array): HandshakeDrop | undefined {
+  receive(now: number, from: Endpoint, datagram: Uint8Array, waitedMs = 0): HandshakeDrop | undefined {
     const drop = this.process(now, from, datagram);
     if (drop === undefined) return undefined;
     this.drops[drop]++;
     if (drop === 'undecryptable' && now >= this.undecryptableEventAt + WARNING_INTERVAL_MS) {
       this.undecryptableEventAt = now;
-      this.outbox.emit({ type: 'undecryptable', endpoint: from });
+      this.outbox.emit({ type: 'undecryptable', endpoint: from, datagram });
     }
-    if (drop === 'clock_skew' && now >= this.clockSkewEventAt + WARNING_INTERVAL_MS) {
+    if (drop === 'clock_skew' && now >= this.clockSkewEventAt + WARNING_INTERVAL_MS && this.responder.isSkewCertain(waitedMs)) {
       this.clockSkewEventAt = now;
       this.outbox.emit({ type: 'clock_skew', endpoint: from, skewMs: this.responder.lastSkewMs });
     }

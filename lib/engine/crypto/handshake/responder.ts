@@ -134,6 +134,11 @@ export class Responder {
     return dropped;
   }
 
+  /** Whether only a clock explains the last `clock_skew`. A Hello that has waited to be read looks like one from a slow clock. */
+  isSkewCertain(waitedMs: number): boolean {
+    return this.lastSkewMs > 0 || -this.lastSkewMs - waitedMs > this.options.timeLockMs;
+  }
+
   timeout(now: number): void {
     this.epochs.timeout(now);
     this.recent.timeout(now);
