@@ -1,8 +1,7 @@
-import { type NodeId, put } from '../../engine/index.js';
+import { MAX_CLUSTER_SIZE, type NodeId, put } from '../../engine/index.js';
 import { encodePreamble, type Preamble } from './preamble-codec.js';
 
-/** The senders that were heard last, and so many channels of each. */
-const MAX_SENDERS = 4_096;
+/** For each sender. */
 const MAX_CHANNELS = 64;
 
 interface LastMessage {
@@ -16,13 +15,13 @@ interface LastMessage {
  * a node that does.
  */
 export class OverheardMessages {
-  /** By sender and channel. */
+  /** By sender and channel. The sender that was heard last comes last. */
   private readonly senders = new Map<NodeId, Map<string, LastMessage>>();
 
   add(origin: NodeId, { channelId, previous, payloads }: Preamble, now: number): void {
     const channels = this.senders.get(origin) ?? new Map<string, LastMessage>();
     this.senders.delete(origin);
-    put(this.senders, origin, channels, MAX_SENDERS);
+    put(this.senders, origin, channels, MAX_CLUSTER_SIZE);
     const number = previous.number + payloads.length;
     const at = payloads.length > 0 ? now : now - previous.ageMs;
     if (number > (channels.get(channelId)?.number ?? 0)) put(channels, channelId, { number, at }, MAX_CHANNELS);

@@ -11,6 +11,7 @@ import { guard } from './guard/guard.js';
 import { invalidation, INVALIDATION_DEFAULTS } from './invalidation/invalidation.js';
 import { overload } from './overload/overload.js';
 import { PEAK_SECONDS } from './overload/workload.js';
+import { scale, SCALE_DEFAULTS } from './scale/scale.js';
 import { shop, SHOP_DEFAULTS } from './shop/shop.js';
 import { CONTENDERS as SHOP_CONTENDERS } from './shop/workload.js';
 import { transports } from './transports/transports.js';
@@ -19,6 +20,7 @@ const BENCHES = {
   shop,
   invalidation,
   fleet,
+  scale,
   transports,
   bare,
   faults,
@@ -47,8 +49,10 @@ Options:
                         fleet: gwyh,redis,nats (default: all)
                         faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
   --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
+                        scale: changes,confirm,sockets (default: all)
   --runs <n>            faults, overload: give the median and range of this many runs (default: 1)
                         shop, invalidation, fleet: the same, with one warm-up for all runs (default: ${INVALIDATION_DEFAULTS.runs})
+                        scale: the same, for the changes of members (default: ${SCALE_DEFAULTS.runs})
   --warm-up <seconds>   invalidation: the load before the measurement (default: ${INVALIDATION_DEFAULTS.warmUpSeconds})
                         shop: the same, at full speed (default: ${SHOP_DEFAULTS.warmUpSeconds})
                         fleet: the same, at the low rate (default: ${FLEET_DEFAULTS.warmUpSeconds})
@@ -56,6 +60,8 @@ Options:
                         overload: the length of a peak (default: ${PEAK_SECONDS})
   --verbose             faults, overload: print the applications' warnings
   --nodes <n,...>       fleet: the numbers of replicas (default: ${FLEET_DEFAULTS.sizes.join(',')})
+                        scale: the simulated sizes (default: ${SCALE_DEFAULTS.sizes.join(',')})
+  --instances <n>       scale: the size on real sockets (default: ${SCALE_DEFAULTS.instances})
   --garbage             guard: check allocation only, for machines whose speed varies
   --update              guard: rewrite the baseline for this Node.js version and processor
   --slow <name=percent> guard: slow an operation down, to test the guard

@@ -10,14 +10,17 @@ const ADDRESS = '192.0.2.1';
 
 export type Counters = Record<'cpuMs' | 'bytes' | 'packets', number>;
 
-/** Runs `use` with a new network namespace, for processes that talk to each other as they would between machines. */
-export async function withSharedHost<T>(use: (host: Host) => Promise<T>): Promise<T> {
+/**
+ * Runs `use` with a new network namespace, for processes that talk to each other as they would between machines.
+ * @param subnet the addresses that they may bind.
+ */
+export async function withSharedHost<T>(use: (host: Host) => Promise<T>, subnet = `${ADDRESS}/32`): Promise<T> {
   const namespaces = new Namespaces();
   try {
     namespaces.add(NAMESPACE);
     namespaces.ip(NAMESPACE, 'link set lo mtu 1500');
-    namespaces.ip(NAMESPACE, `address add ${ADDRESS}/32 dev lo`);
-    return await use({ address: ADDRESS, prefix: namespaces.prefixOf(NAMESPACE) });
+    namespaces.ip(NAMESPACE, `address add ${subnet} dev lo`);
+    return await use({ address: subnet.split('/')[0]!, prefix: namespaces.prefixOf(NAMESPACE) });
   } finally {
     await namespaces.close();
   }

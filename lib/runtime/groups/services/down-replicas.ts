@@ -4,7 +4,7 @@ import { Kind } from '../../messaging/messages.js';
 import { loggedServiceOf } from '../../delivery/log/topic.js';
 import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
 
-/** Crashed replicas never return, so the oldest are forgotten. */
+/** Crashed replicas never return, so the oldest are forgotten. A larger cluster keeps one for each member. */
 const MAX_REPLICAS = 1_024;
 
 /**
@@ -29,7 +29,7 @@ export class DownReplicas {
       replicas.set(id, { zone: member.zone, isSkipped });
     else if (isSkipped && messenger.isLive(id)) messenger.send(id, Kind.eventsSkipped, 0);
     else if (member !== undefined) replicas.delete(id);
-    if (replicas.size > MAX_REPLICAS) replicas.delete(replicas.keys().next().value!);
+    if (replicas.size > Math.max(MAX_REPLICAS, engine.peakMemberCount)) replicas.delete(replicas.keys().next().value!);
   }
 
   /** An event goes to the live members of the service. */

@@ -218,3 +218,21 @@ describe('with fixed seeds, a lost member', () => {
     expect(pass(100)).toEqual(['a']);
   });
 });
+
+it('awaits each of thousands of members that are lost together', () => {
+  const ids = Array.from({ length: 2_000 }, (_, i) => `m${i}`);
+  for (const id of ids) change('up', id);
+  pass(300);
+  for (const id of ids) change('down', id);
+  expect(pass(600)).toEqual(ids);
+});
+
+it('counts a replica whose service becomes known after its join', () => {
+  change('down', 'a');
+  change('up', 'c', { service: 'unknown' });
+  expect(pass(100)).toEqual(['a']);
+  lost.recount(Object.assign(members.get('c'), { service: 'shop' }));
+  expect(pass(1)).toEqual([]);
+  lost.ignore('c');
+  expect(pass(1)).toEqual(['a']);
+});

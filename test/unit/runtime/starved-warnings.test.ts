@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
+
+const codesOf = ({ warnings }) => warnings.map(line => /\[(GWYH_\w+)]$/.exec(line)[1]);
+
+async function startSeed() {
+  const cluster = new NodeCluster();
+  const seed = await cluster.start({ peers: [] });
+  await cluster.pass(1_000);
+  return { cluster, seed };
+}
+
+it('does not blame the clock for a Hello that has waited longer than timeLockMs', async () => {
+  const { cluster, seed } = await startSeed();
+  seed.freeze(70_000);
+  await cluster.start();
+  expect(await cluster.until(() => cluster.isWhole)).toBe(true);
+  expect(seed.node.metrics()['drop.handshake.clock_skew']).toBeGreaterThan(0);
+  expect(codesOf(seed)).not.toContain('GWYH_CLUSTER_CLOCK_SKEW');
+});
+
+it.each([-70_000, 70_000])('reports a clock that is off by %i ms, also after a stall', async skewMs => {
+  const { cluster, seed } = await startSeed();
+  seed.freeze(30_000);
+  const { instance, options } = cluster.prepare();
+  instance.network.wallClock = () => cluster.network.wallClock() + skewMs;
+  await cluster.start(options);
+  await cluster.pass(60_000);
+  expect(codesOf(seed)).toContain('GWYH_CLUSTER_CLOCK_SKEW');
+});
+
+it('does not blame the keys for packets of a session that it has discarded', async () => {
+  const { cluster, seed } = await startSeed();
+  // The packets after the handshake wait, as they would in the queue of a starved process.
+  let sent = 0;
+  cluster.network.conditions = from => ({ latencyMs: from.address !== seed.host && ++sent > 2 ? 12_000 : 1 });
+  await cluster.start();
+  await cluster.pass(60_000);
+  expect(seed.node.metrics()['drop.handshake.undecryptable']).toBeGreaterThan(10);
+  expect(codesOf(seed)).not.toContain('GWYH_CLUSTER_KEY_MISMATCH');
+});
