@@ -5,7 +5,12 @@ export { type Endpoint, formatEndpoint, isLoopback, sameEndpoint } from './base/
 export { Fifo } from './base/fifo.js';
 export { countLeading, SortedList } from './base/sorted.js';
 export { put } from './base/put.js';
-export { JUMBO_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, MAX_CLUSTER_SIZE, NETWORK_DATAGRAM_BYTES } from './base/limits.js';
+export {
+  JUMBO_DATAGRAM_BYTES,
+  LOOPBACK_DATAGRAM_BYTES,
+  MAX_CLUSTER_SIZE,
+  NETWORK_DATAGRAM_BYTES,
+} from './base/limits.js';
 export { isLive, type Member, type MemberRecord } from './base/member.js';
 export {
   announcesInterest,

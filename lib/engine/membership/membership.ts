@@ -40,6 +40,13 @@ export const SETTLING_MS = 5_000;
 /** Members that a leaving node names to a peer that is still joining. One that stays is enough. */
 const MAX_CONTACTS = 8;
 
+/**
+ * More suspects than this are a mass failure. Starved survivors reach their verdicts up to `VERDICTS_MS` apart, and all
+ * their tables differ until then. A page lists only live members, so a sync would merely add to the load.
+ */
+export const MANY_SUSPECTS = 16;
+export const VERDICTS_MS = 30_000;
+
 export interface MembershipListener {
   /** The set of live members changed. Not called for changes between `up` and `suspect`. */
   membersChanged(now: number): void;
@@ -64,6 +71,7 @@ export class Membership {
   readonly isolation: Isolation;
   private readonly reconnector: Reconnector;
   private joinedAt = Infinity;
+  private manySuspectsAt = -Infinity;
 
   constructor(
     private readonly context: EngineContext,
@@ -150,9 +158,7 @@ export class Membership {
     // The suspicion sent by `moved` may have been lost too.
     else if (member?.incarnation === peer.address.movedUnder)
       this.updates.sendRecords(peer, [asSuspect(member, this.context.options.id)]);
-    let graceMs = 0;
-    if (this.hasSettled(now)) graceMs = this.updates.areMany(now) ? BUSY_PROPAGATION_MS : PROPAGATION_MS;
-    this.antiEntropy.digestReceived(peer, digest, graceMs, now);
+    this.antiEntropy.digestReceived(peer, digest, this.syncGraceMs(now), now);
   }
 
   /** Records timer lateness. After a stall, refutes possible suspicions preemptively if `mayAnnounce` allows it. */
@@ -292,6 +298,7 @@ export class Membership {
     }
     const member = this.table.get(record.id)!;
     this.suspicions.changed(member, before?.incarnation !== member.incarnation, now, isDownDeferred);
+    if (this.suspicions.size > MANY_SUSPECTS) this.manySuspectsAt = now;
     if (result === 'confirmed' || result === 'known') return result;
     this.emitChange(member, before?.state);
     if (member.state === 'suspect') this.listener.memberSuspected(member, now);
@@ -347,6 +354,14 @@ export class Membership {
     const wasLive = before !== undefined && isLive(before);
     if (state === before || (!isLive(state) && !wasLive)) return;
     this.context.events.push({ type: state, member });
+  }
+
+  /** How long a peer's table may differ before it is fetched. */
+  private syncGraceMs(now: number): number {
+    if (!this.hasSettled(now)) return 0;
+    const isStarved = this.context.pressure.level(now) >= PressureLevel.starved;
+    if (isStarved && now - this.manySuspectsAt < VERDICTS_MS) return Infinity;
+    return this.updates.areMany(now) ? BUSY_PROPAGATION_MS : PROPAGATION_MS;
   }
 
   private hasSettled(now: number): boolean {

@@ -91,7 +91,11 @@ export class Feeds {
       table,
       (to, now, expected) => dialer.dial(now, to, expected),
       () => this.isNearEnough(),
-      () => isZoneNear(context.options.zone, this.candidates.shortlist(() => true)),
+      () =>
+        isZoneNear(
+          context.options.zone,
+          this.candidates.shortlist(() => true),
+        ),
       now => this.membersChanged(now),
     );
   }

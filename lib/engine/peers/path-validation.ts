@@ -24,7 +24,12 @@ export function answerChallenge(reader: MessagePackReader, writer: MessagePackWr
 }
 
 /** Returns the address that has echoed the peer's token, unless that token is a size probe's. */
-export function acceptResponse(peer: Peer, from: Endpoint, reader: MessagePackReader, now: number): Endpoint | undefined {
+export function acceptResponse(
+  peer: Peer,
+  from: Endpoint,
+  reader: MessagePackReader,
+  now: number,
+): Endpoint | undefined {
   const token = readPathToken(reader);
   if (token === undefined || peer.datagramSize.answered(token)) return undefined;
   return peer.address.validate(from, token, now);

@@ -290,7 +290,9 @@ export class Unicast implements ConnectionHost {
 
   /** A peer's endpoint outranks the one in the member table. */
   private streamsAt(endpoint: Endpoint): Connection[] {
-    const listed = this.members.at(endpoint.address, endpoint.port).filter(({ id }) => this.peers.get(id) === undefined);
+    const listed = this.members
+      .at(endpoint.address, endpoint.port)
+      .filter(({ id }) => this.peers.get(id) === undefined);
     const connections = [...listed, ...this.peers.at(endpoint)].flatMap(({ id }) => this.connections.get(id) ?? []);
     return connections.filter(({ hasStream }) => hasStream);
   }

@@ -62,7 +62,8 @@ export class ReplicaCounts {
   /** The end of the last steady period up to that time. */
   private lastSteadyAt(until: number): number {
     let steadyAt = Infinity;
-    for (let earlier = until; earlier < steadyAt; earlier = this.firstChangeAfter(steadyAt - STEADY_MS)) steadyAt = earlier;
+    for (let earlier = until; earlier < steadyAt; earlier = this.firstChangeAfter(steadyAt - STEADY_MS))
+      steadyAt = earlier;
     return steadyAt;
   }
 

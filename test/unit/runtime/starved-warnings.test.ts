@@ -31,11 +31,11 @@ it.each([-70_000, 70_000])('reports a clock that is off by %i ms, also after a s
 
 it('does not blame the keys for packets of a session that it has discarded', async () => {
   const { cluster, seed } = await startSeed();
-  // The packets after the handshake wait, as they would in the queue of a starved process.
-  let sent = 0;
-  cluster.network.conditions = from => ({ latencyMs: from.address !== seed.host && ++sent > 2 ? 12_000 : 1 });
+  // The first packet after the handshake waits, as in the queue of a starved process, and another one waits longer.
+  const delaysMs = [1, 1, 12_000, 24_000];
+  cluster.network.conditions = from => (from.address === seed.host ? {} : { latencyMs: delaysMs.shift() ?? 100_000 });
   await cluster.start();
-  await cluster.pass(60_000);
-  expect(seed.node.metrics()['drop.handshake.undecryptable']).toBeGreaterThan(10);
+  await cluster.pass(40_000);
+  expect(seed.node.metrics()['drop.handshake.undecryptable']).toBe(2);
   expect(codesOf(seed)).not.toContain('GWYH_CLUSTER_KEY_MISMATCH');
 });

@@ -146,23 +146,22 @@ export class Streams {
   }
 
   private removeIfIdle(stream: OriginStream, now: number): void {
-      const isAtRest =
-        now - stream.activeAt > LARGE_TREE_IDLE_MS && stream.gap === undefined && !isLargeInFlight(stream);
-      if (isAtRest) stream.rest();
-      if (this.members.isLive(stream.id)) stream.memberUntil = now;
-      // Expire a member's stream too if all its segments count as stale, or it would stay silenced.
-      const lastAt = stream.hasStaleSegments ? stream.activeAt : Math.max(stream.activeAt, stream.memberUntil);
-      const wasIdle = stream.isIdle;
-      stream.isIdle =
-        stream !== this.own && now - lastAt >= ORIGIN_IDLE_MS && (stream.gap === undefined || stream.hasStaleSegments);
-      // One more sweep, because after a long freeze a gap is abandoned only now, and has yet to be reported.
-      if (!stream.isIdle || !wasIdle) return;
-      this.ended(stream);
-      this.table.remove(stream);
-      this.byTag.delete(stream.tag);
-      if (this.last === stream) this.last = undefined;
-      stream.position.retired = stream.window.highest;
-      if (stream.hasStaleSegments && this.members.isLive(stream.id)) this.positions.remove(stream.id);
+    const isAtRest = now - stream.activeAt > LARGE_TREE_IDLE_MS && stream.gap === undefined && !isLargeInFlight(stream);
+    if (isAtRest) stream.rest();
+    if (this.members.isLive(stream.id)) stream.memberUntil = now;
+    // Expire a member's stream too if all its segments count as stale, or it would stay silenced.
+    const lastAt = stream.hasStaleSegments ? stream.activeAt : Math.max(stream.activeAt, stream.memberUntil);
+    const wasIdle = stream.isIdle;
+    stream.isIdle =
+      stream !== this.own && now - lastAt >= ORIGIN_IDLE_MS && (stream.gap === undefined || stream.hasStaleSegments);
+    // One more sweep, because after a long freeze a gap is abandoned only now, and has yet to be reported.
+    if (!stream.isIdle || !wasIdle) return;
+    this.ended(stream);
+    this.table.remove(stream);
+    this.byTag.delete(stream.tag);
+    if (this.last === stream) this.last = undefined;
+    stream.position.retired = stream.window.highest;
+    if (stream.hasStaleSegments && this.members.isLive(stream.id)) this.positions.remove(stream.id);
   }
 
   private begin(idBytes: Uint8Array, boot: number, expectedFrom: number, now: number): OriginStream | undefined {

@@ -97,8 +97,18 @@ export function judge({ sizes, sockets }: ScaleResult): Verdict[] {
     ...growth('leaveMs', 2),
     ...growth('crashMs', 2),
     ...growth('tenthMs', 15),
-    ...medianAtMost('10,000', 'idle CPU with / without a missing member', runs.map(run => run.missingMs / run.idleMs), 2),
-    ...medianAtMost('10,000', 'heapMb', runs.map(run => run.heapMb), 62),
+    ...medianAtMost(
+      '10,000',
+      'idle CPU with / without a missing member',
+      runs.map(run => run.missingMs / run.idleMs),
+      2,
+    ),
+    ...medianAtMost(
+      '10,000',
+      'heapMb',
+      runs.map(run => run.heapMb),
+      62,
+    ),
     ...(confirmation ? [atMost('10,000', 'failed confirmations', confirmation.isConfirmed ? 0 : 1, 0)] : []),
     ...(sockets ? judgeCrash(sockets) : []),
   ];

@@ -29,7 +29,8 @@ export function measureSockets(size: number, progress: (text: string) => void): 
   return withSharedHost(async ({ prefix }) => {
     const hosts: Worker[] = [];
     const options = { prefix, execArgv: [...process.execArgv, ...HOST_FLAGS] };
-    while (hosts.length <= PROCESSES) hosts.push((await Worker.start(new URL('host.js', import.meta.url), [], options))[0]);
+    while (hosts.length <= PROCESSES)
+      hosts.push((await Worker.start(new URL('host.js', import.meta.url), [], options))[0]);
     const doomed = hosts.at(-1)!;
     const survivors = hosts.slice(0, -1);
     const indices = Array.from({ length: size }, (_, index) => index);
@@ -89,7 +90,7 @@ function askAll<Answer>(hosts: readonly Worker[], type: HostQuestion['type']): P
 
 async function awaitCalm(hosts: readonly Worker[]): Promise<void> {
   const end = performance.now() + MAX_WAIT_MS;
-  for (let prompt = 0; prompt < 5; ) {
+  for (let prompt = 0; prompt < 5;) {
     await pause(300);
     const askedAt = performance.now();
     if (askedAt > end) throw new Error('The processes stay busy. This machine is too small for so many instances.');

@@ -88,14 +88,20 @@ describe('a sender among 300 instances', () => {
   });
 
   it('walks neither its peers nor its connections for a further handshake', async () => {
-    await simulation.pass(6_000);
     const { engine } = sender.parts;
-    const peer = engine.peer(others[0].instance.node.id);
+    const rekey = peer => {
+      engine.inputAt = simulation.network.now();
+      sender.command(() => engine.coordinator.handshakeNeeded(peer, engine.now));
+      return simulation.pass(10);
+    };
+    const [earlier, peer] = others.slice(0, 2).map(({ instance }) => engine.peer(instance.node.id));
+    await simulation.pass(6_000);
+    // The first dial expires the notes of the earlier ones.
+    await rekey(earlier);
     const session = peer.current;
     sender.meter = () => steps;
     const restore = countIterations();
-    sender.command(() => engine.coordinator.handshakeNeeded(peer, simulation.network.now()));
-    await simulation.pass(10).finally(restore);
+    await rekey(peer).finally(restore);
     expect([peer.current === session, engine.peerCount]).toEqual([false, 299]);
     expect(sender.cost).toBeLessThan(299);
   });

@@ -331,3 +331,20 @@ describe('a full table', () => {
     expect(add()).toBeDefined();
   });
 });
+
+it('does not take a datagram for a packet if only its index fits', () => {
+  const { table, add } = tableOf();
+  const session = add();
+  const matchWith = (counter: number) => {
+    const datagram = bytesOf(9, 100);
+    writeMaskedHeader(datagram, key.header, session.index, counter);
+    return table.match(datagram) === session;
+  };
+  expect([1_000_000, 100_000_000].map(matchWith)).toEqual([true, false]);
+});
+
+it('holds two sessions with each of 5,000 members', () => {
+  const { table, add } = tableOf();
+  for (let i = 0; i < 10_000; i++) add('initiator');
+  expect(table.size).toBe(10_000);
+});

@@ -12,7 +12,7 @@ import { STALL_RATIO } from '../../../../lib/engine/membership/failure-detector.
 import { ALONE_FACTOR, RECONNECT_DIALS } from '../../../../lib/engine/membership/isolation.js';
 import { LocalHealth, WORST_SCORE } from '../../../../lib/engine/membership/local-health.js';
 import { MANY_UPDATES, UPDATE_PAUSE_MS } from '../../../../lib/engine/membership/membership-updates.js';
-import { Membership, SETTLING_MS } from '../../../../lib/engine/membership/membership.js';
+import { MANY_SUSPECTS, Membership, SETTLING_MS, VERDICTS_MS } from '../../../../lib/engine/membership/membership.js';
 import { NON_PEER_EXTRA_RATIO, UNCONFIRMED_FACTOR } from '../../../../lib/engine/membership/suspicions.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { encodeEndpoint } from '../../../../lib/engine/wire/endpoint-codec.js';
@@ -898,6 +898,25 @@ describe('a different digest', () => {
     expect(framesTo(peer)).toEqual([]);
     membership.digestReceived(peer, membership.digest + 3, clock + BUSY_PROPAGATION_MS);
     expect(framesTo(peer)).toEqual([[Frame.membersRequest, new Uint8Array(0)]]);
+  });
+
+  it.each([
+    ['waits for the verdicts of a mass failure on a starved node', MANY_SUSPECTS + 1, true, [0, 1]],
+    ['does not wait for those of a few suspects', MANY_SUSPECTS, true, [1, 0]],
+    ['does not wait for them with enough CPU', MANY_SUSPECTS + 1, false, [1, 0]],
+  ])('%s', (_, count, isStarved, requests) => {
+    const { ownDelay } = lab.context;
+    if (isStarved) while (!ownDelay.isStarved) ownDelay.woke(50, 0, 0);
+    for (let number = 0x100; number < 0x100 + count; number++) {
+      const record = { id: idOf(number), incarnation: 1, endpoint: endpointOf(number), zone: 'here' };
+      membership.introduce([{ ...record, state: 'suspect', suspectedBy: [teller.id] }], 0);
+    }
+    const requestsAt = (now: number) => {
+      membership.digestReceived(peer, membership.digest + 1, now);
+      return framesTo(peer).filter(([type]) => type === Frame.membersRequest).length;
+    };
+    requestsAt(SETTLING_MS);
+    expect([requestsAt(VERDICTS_MS - 1), requestsAt(VERDICTS_MS)]).toEqual(requests);
   });
 
   it('does not occur between equal tables', () => {

@@ -4,11 +4,7 @@ import { randomNodeId } from '../../../../lib/engine/base/node-id.js';
 import { STRATEGIES, type Strategy } from '../../../../lib/engine/context/engine-options.js';
 import type { Candidate } from '../../../../lib/engine/overlay/candidate.js';
 import { nextOnRing } from '../../../../lib/engine/base/node-id.js';
-import {
-  PREFERRED_RATIO,
-  ringPredecessor,
-  selectFeeds,
-} from '../../../../lib/engine/overlay/feed-selection.js';
+import { PREFERRED_RATIO, ringPredecessor, selectFeeds } from '../../../../lib/engine/overlay/feed-selection.js';
 import { rendezvousScore } from '../../../../lib/engine/overlay/rendezvous.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { idOf } from '../../../support/engine/engine-lab.js';
@@ -151,7 +147,12 @@ describe('the successor on the ring', () => {
   it('is the one whose predecessor we are', () => {
     const ring = [2, 4, 6].map(number => ({ id: idOf(number), zone: 'a', score: 0 }));
     for (const self of ring) {
-      const successor = nextOnRing(self.id, ring.filter(other => other !== self), 1, () => true      )!;
+      const successor = nextOnRing(
+        self.id,
+        ring.filter(other => other !== self),
+        1,
+        () => true,
+      )!;
       const others = ring.filter(other => other !== successor);
       expect(ringPredecessor(successor.id, others)).toBe(self);
     }

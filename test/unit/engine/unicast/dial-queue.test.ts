@@ -10,14 +10,22 @@ const numbers = (from, count) => Array.from({ length: count }, (_, i) => from + 
 let engine, dialled;
 
 function report(state, ...members) {
-  const records = members.map(number => ({ id: idOf(number), incarnation: 1, endpoint: endpointOf(number), zone: 'a' }));
-  engine.introduce(0, records.map(record => ({ ...record, state })));
+  const records = members.map(number => ({
+    id: idOf(number),
+    incarnation: 1,
+    endpoint: endpointOf(number),
+    zone: 'a',
+  }));
+  engine.introduce(
+    0,
+    records.map(record => ({ ...record, state })),
+  );
 }
 
 /** The members that have been sent a Hello since the last call. None of them answers. */
 function takeDialled() {
   const addresses = [];
-  for (let transmit; (transmit = engine.nextTransmit()); ) addresses.push(transmit.to.address);
+  for (let transmit; (transmit = engine.nextTransmit());) addresses.push(transmit.to.address);
   return dialled.filter(number => addresses.includes(endpointOf(number).address));
 }
 

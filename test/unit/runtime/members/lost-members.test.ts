@@ -46,7 +46,8 @@ beforeEach(() => {
     isOwnAddress: ({ address }) => address === 'self',
     uptimeOf: () => 0,
     instances: live,
-    instancesAt: (address, port) => live().filter(({ endpoint }) => endpoint.address === address && endpoint.port === port),
+    instancesAt: (address, port) =>
+      live().filter(({ endpoint }) => endpoint.address === address && endpoint.port === port),
     serviceOf: id => members.get(id)?.service ?? 'shop',
     nameOf: id => id,
     hasLeft: id => members.get(id).state === 'left',

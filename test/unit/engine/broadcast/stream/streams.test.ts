@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeIdToBytes } from '../../../../../lib/engine/base/node-id.js';
+import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { streamTag } from '../../../../../lib/engine/wire/segment-frame.js';
 import { idOf } from '../../../../support/engine/engine-lab.js';
@@ -227,4 +228,20 @@ describe('an origin that was silent for long', () => {
     expect(lab.stream(ORIGIN)).toMatchObject({ newest: 2 });
     expect(lab.delivered).toBe(2);
   });
+});
+
+it('sweeps hundreds of streams in turns, and reaches all', () => {
+  for (let i = 0; i < 600; i++) lab.segment(peer, 1, 100, { origin: nodeIdToBytes(idOf(0x1000 + i)) });
+  const { streams } = lab.dissemination;
+  const countAfterSweep = () => {
+    streams.removeIdle(71_000);
+    return [...streams.table].filter(({ links }) => links.size > 0).length;
+  };
+  expect(countAfterSweep()).toBeGreaterThan(0);
+  expect(countAfterSweep()).toBe(0);
+});
+
+it('keeps no view of the datagram that has brought an origin', () => {
+  const datagram = Buffer.alloc(1_200, 1);
+  expect(new OriginStream(datagram.subarray(8, 24), BOOT, 1, 0).idBytes.buffer.byteLength).toBe(16);
 });
