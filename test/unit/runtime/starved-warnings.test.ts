@@ -31,11 +31,22 @@ it.each([-70_000, 70_000])('reports a clock that is off by %i ms, also after a s
 
 it('does not blame the keys for packets of a session that it has discarded', async () => {
   const { cluster, seed } = await startSeed();
-  // The first packet after the handshake waits, as in the queue of a starved process, and another one waits longer.
-  const delaysMs = [1, 1, 12_000, 24_000];
-  cluster.network.conditions = from => (from.address === seed.host ? {} : { latencyMs: delaysMs.shift() ?? 100_000 });
-  await cluster.start();
-  await cluster.pass(40_000);
+  const { network } = cluster;
+  const sent = [];
+  network.onDatagram = (from, _to, datagram) => from.address === seed.host || sent.push(Buffer.from(datagram));
+  network.conditions = () => ({ loss: sent.length > 2 ? 1 : 0 });
+  const { endpoint } = await cluster.start();
+  await cluster.pass(1_000);
+  // A packet after the handshake arrives once the seed has given the session up, as from the queue of a starved process.
+  const packet = sent.slice(2).find(({ length }) => length >= 100);
+  for (let i = 0; i < 2; i++) {
+    await cluster.pass(12_000);
+    const { conditions } = network;
+    network.conditions = () => ({});
+    network.send(endpoint, seed.endpoint, packet);
+    network.conditions = conditions;
+  }
+  await cluster.pass(100);
   expect(seed.node.metrics()['drop.handshake.undecryptable']).toBe(2);
   expect(codesOf(seed)).not.toContain('GWYH_CLUSTER_KEY_MISMATCH');
 });
