@@ -39,9 +39,10 @@ export async function measureConfirmation(size: number): Promise<Confirmation> {
   return { isConfirmed: waitMs! < Infinity, waitMs: waitMs!, cpuMs: sender.cost };
 }
 
+const skip = (): void => undefined;
+
 function freezeOverlay({ parts }: Simulated): void {
   const { feeds, membership } = parts.engine.coordinator;
-  const skip = (): void => undefined;
   feeds.select = skip;
   feeds.exploration.probe = skip;
   membership.antiEntropy.begin = skip;

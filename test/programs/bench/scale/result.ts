@@ -86,15 +86,16 @@ export function simulatedTable(sizes: readonly SimulatedSize[]): Table {
   ];
 }
 
+const arrivalsRow = (title: string, { arrived, due, medianMs, slowestMs }: Arrivals): string[] => [
+  title,
+  `${numberText(arrived)} of ${numberText(due)}`,
+  numberText(medianMs),
+  numberText(slowestMs),
+];
+
 export function socketsTable({ calm, crash }: SocketsResult): Table {
-  const row = (title: string, { arrived, due, medianMs, slowestMs }: Arrivals): string[] => [
-    title,
-    `${numberText(arrived)} of ${numberText(due)}`,
-    numberText(medianMs),
-    numberText(slowestMs),
-  ];
   return [
     ['Invalidations', 'Arrived', 'Median, ms', 'Slowest, ms'],
-    [row('At rest', calm), row('While a tenth crashes', crash)],
+    [arrivalsRow('At rest', calm), arrivalsRow('While a tenth crashes', crash)],
   ];
 }

@@ -25,7 +25,12 @@ function countIterations() {
 function countReads(member) {
   for (const name of ['id', 'state', 'endpoint', 'zone', 'history']) {
     let value = member[name];
-    Object.defineProperty(member, name, { get: () => (steps++, value), set: next => (value = next) });
+    Object.defineProperty(member, name, {
+      get: () => (steps++, value),
+      set(next) {
+        value = next;
+      },
+    });
   }
 }
 

@@ -69,6 +69,11 @@ function startMembership({ context, peers }: EngineLab, incarnation = OWN_INCARN
   return new Membership(context, peers, health, incarnation, host);
 }
 
+const requestsAt = (now: number) => {
+  membership.digestReceived(peer, membership.digest + 1, now);
+  return framesTo(peer).filter(([type]) => type === Frame.membersRequest).length;
+};
+
 /** Connects a node as a link. */
 function meet(number: number, now = clock, incarnation = 1): Peer {
   const met = lab.meet(number, { now, isSubscriber: true });
@@ -911,10 +916,6 @@ describe('a different digest', () => {
       const record = { id: idOf(number), incarnation: 1, endpoint: endpointOf(number), zone: 'here' };
       membership.introduce([{ ...record, state: 'suspect', suspectedBy: [teller.id] }], 0);
     }
-    const requestsAt = (now: number) => {
-      membership.digestReceived(peer, membership.digest + 1, now);
-      return framesTo(peer).filter(([type]) => type === Frame.membersRequest).length;
-    };
     requestsAt(SETTLING_MS);
     expect([requestsAt(VERDICTS_MS - 1), requestsAt(VERDICTS_MS)]).toEqual(requests);
   });

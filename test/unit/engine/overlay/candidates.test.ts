@@ -7,6 +7,8 @@ import { selectFeeds } from '../../../../lib/engine/overlay/feed-selection.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { endpointOf } from '../../../support/engine/engine-lab.js';
 
+const passes = ({ id }) => id.at(-1) > '3';
+
 function createCluster(size, seed, measuredShare) {
   const random = new SeededRandom(seed);
   const self = { id: randomNodeId(random.fill), zone: 'zone-0', subscriptions: 5 };
@@ -28,7 +30,6 @@ function createCluster(size, seed, measuredShare) {
 it.each(STRATEGIES)('%s chooses the same feeds from the shortlist as from all of 256 members', strategy => {
   for (let seed = 1; seed <= 12; seed++) {
     const { self, table, candidates } = createCluster(256, seed, [0, 0.02, 1][seed % 3]);
-    const passes = ({ id }) => id.at(-1) > '3';
     const near = new Set(table.live.slice(0, 2).map(({ id }) => id));
     const choose = forSlots =>
       selectFeeds({ self: self.id, zone: self.zone, strategy, count: 5, near }, table.live, forSlots);

@@ -7,7 +7,7 @@ import { VirtualCluster } from '../../../support/engine/virtual-cluster.js';
 const WAITING = 10;
 const numbers = (from, count) => Array.from({ length: count }, (_, i) => from + i);
 
-let engine, dialled;
+let engine, dialled, first;
 
 function report(state, ...members) {
   const records = members.map(number => ({
@@ -34,10 +34,11 @@ beforeEach(() => {
   dialled = numbers(1, MAX_PENDING + WAITING);
   report('up', ...dialled);
   for (const number of dialled) engine.probe(0, idOf(number));
-  expect(takeDialled()).toEqual(numbers(1, MAX_PENDING));
+  first = takeDialled();
 });
 
 it('starts queued dials in order as dialled members go down, and leaves room for other dials', () => {
+  expect(first).toEqual(numbers(1, MAX_PENDING));
   report('down', ...numbers(1, RESERVED_DIALS));
   expect(takeDialled()).toEqual([]);
   report('down', 100, 101);
