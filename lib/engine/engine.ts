@@ -69,7 +69,7 @@ export class GwyhEngine {
     counters.bytesReceived += datagram.length;
     const session = sessions.match(datagram);
     if (session === undefined) {
-      if (!unicast.early.receive(datagram, now)) connectionSetup.receive(from, datagram, now);
+      if (!unicast.early.receive(datagram, now)) connectionSetup.receive(from, datagram, now, waitedMs);
       return;
     }
     const wasConfirmed = session.confirmed;
@@ -308,6 +308,20 @@ export class GwyhEngine {
   /** The other live members, sorted by id. Do not modify or retain. */
   get members(): readonly Member[] {
     return this.coordinator.membership.table.live;
+  }
+
+  /** The most live members that this node has known at once. */
+  get peakMemberCount(): number {
+    return this.coordinator.membership.table.peakCount;
+  }
+
+  get suspects(): Iterable<string> {
+    return this.coordinator.membership.suspicions.suspects;
+  }
+
+  /** The live members at an endpoint, or on a whole host. */
+  membersAt(address: string, port?: number): Member[] {
+    return this.coordinator.membership.table.liveAt(address, port);
   }
 
   /** A live or recently departed member. */

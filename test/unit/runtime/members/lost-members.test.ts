@@ -17,6 +17,7 @@ function change(type, id, fields = {}) {
   lost.memberChanged({ type, member }, 1_000 * seconds);
 }
 
+const live = () => [...members.values()].filter(({ state }) => state === 'up' || state === 'suspect');
 const list = (...hosts) => lost.seedListed(SEED, hosts.map(endpointOf), 1_000 * seconds);
 
 /** Lets these seconds pass, and returns the members that keep the node partitioned. */
@@ -44,7 +45,9 @@ beforeEach(() => {
     seeds: [SEED],
     isOwnAddress: ({ address }) => address === 'self',
     uptimeOf: () => 0,
-    instances: () => [...members.values()].filter(({ state }) => state === 'up' || state === 'suspect'),
+    instances: live,
+    instancesAt: (address, port) =>
+      live().filter(({ endpoint }) => endpoint.address === address && endpoint.port === port),
     serviceOf: id => members.get(id)?.service ?? 'shop',
     nameOf: id => id,
     hasLeft: id => members.get(id).state === 'left',
@@ -215,4 +218,22 @@ describe('with fixed seeds, a lost member', () => {
     change('down', 'a');
     expect(pass(100)).toEqual(['a']);
   });
+});
+
+it('awaits each of thousands of members that are lost together', () => {
+  const ids = Array.from({ length: 2_000 }, (_, i) => `m${i}`);
+  for (const id of ids) change('up', id);
+  pass(300);
+  for (const id of ids) change('down', id);
+  expect(pass(600)).toEqual(ids);
+});
+
+it('counts a replica whose service becomes known after its join', () => {
+  change('down', 'a');
+  change('up', 'c', { service: 'unknown' });
+  expect(pass(100)).toEqual(['a']);
+  lost.recount(Object.assign(members.get('c'), { service: 'shop' }));
+  expect(pass(1)).toEqual([]);
+  lost.ignore('c');
+  expect(pass(1)).toEqual(['a']);
 });
