@@ -160,23 +160,23 @@ describe.each([true, false])('a burst of 6 s, where the sender has made a reques
   });
 });
 
-describe('requests with a timeout of 1 s beside 4 s of events of their sender', () => {
-  async function askDuringBurst(extras) {
-    const { cluster, worker, api } = await startPair(each => [
-      // Nest makes every handler asynchronous.
-      each.server.addHandler('index', async id => each.computeFor(10)(id), true, extras),
-      each.onRequest('count', 0),
-    ]);
-    for (const id of upTo(400)) void api.emit('index', id);
-    const replies = [];
-    for (const id of upTo(50)) {
-      replies.push(api.send('count', id, { timeoutMs: 1_000 }));
-      await cluster.pass(100, 50);
-    }
-    const warnings = () => worker.warnings.filter(line => line.includes('GWYH_REQUEST_OVERLOADED'));
-    return { replies: await cluster.outcome(Promise.all(replies)), warnings: warnings() };
+async function askDuringBurst(extras) {
+  const { cluster, worker, api } = await startPair(each => [
+    // Nest makes every handler asynchronous.
+    each.server.addHandler('index', async id => each.computeFor(10)(id), true, extras),
+    each.onRequest('count', 0),
+  ]);
+  for (const id of upTo(400)) void api.emit('index', id);
+  const replies = [];
+  for (const id of upTo(50)) {
+    replies.push(api.send('count', id, { timeoutMs: 1_000 }));
+    await cluster.pass(100, 50);
   }
+  const warnings = () => worker.warnings.filter(line => line.includes('GWYH_REQUEST_OVERLOADED'));
+  return { replies: await cluster.outcome(Promise.all(replies)), warnings: warnings() };
+}
 
+describe('requests with a timeout of 1 s beside 4 s of events of their sender', () => {
   it('time out, and the warning blames the events', async () => {
     const { replies, warnings } = await askDuringBurst();
     expect(replies).toContain('GwyhTimeoutError');

@@ -132,16 +132,16 @@ it('a load that takes longer than crashTtlMs, and what is built on it, is cached
   expect(await read()).toEqual(['new', undefined]);
 });
 
-describe('pages that read a second cache after a crash', () => {
-  async function startPages(innerOptions, writerService) {
-    const { cluster, reader, writer, pass } = await start({}, writerService);
-    const inner = new GwyhCache(reader.node, { ttlMs: Infinity, ...innerOptions });
-    const readPage = (key, rate) => cluster.outcome(reader.cache.wrap(key, () => inner.wrap('rate', () => rate)));
-    void writer.cache.invalidate('x');
-    await readPage('page', 'old');
-    return { pages: reader.cache, writer, pass, readPage };
-  }
+async function startPages(innerOptions, writerService) {
+  const { cluster, reader, writer, pass } = await start({}, writerService);
+  const inner = new GwyhCache(reader.node, { ttlMs: Infinity, ...innerOptions });
+  const readPage = (key, rate) => cluster.outcome(reader.cache.wrap(key, () => inner.wrap('rate', () => rate)));
+  void writer.cache.invalidate('x');
+  await readPage('page', 'old');
+  return { pages: reader.cache, writer, pass, readPage };
+}
 
+describe('pages that read a second cache after a crash', () => {
   it.each([
     ['follows no crash', { crashTtlMs: Infinity }, 'shop'],
     ['has a longer crashTtlMs', { crashTtlMs: '1h' }, 'shop'],

@@ -225,13 +225,13 @@ describe('the cost of a write method', () => {
 });
 
 const nothing = async () => {};
+const importRows = () =>
+  writer.db.transaction(async () => {
+    for (let row = 0; row < 20; row++) await emit();
+  });
 
 describe("an ORM's transaction", () => {
   it('sends the invalidations before each message, unless only the result names them', async () => {
-    const importRows = () =>
-      writer.db.transaction(async () => {
-        for (let row = 0; row < 20; row++) await emit();
-      });
     expect([await costOf(importRows), await costOf(importRows, [])]).toEqual([21, 0]);
   });
 

@@ -158,15 +158,16 @@ describe('loadTimeoutMs', () => {
   });
 });
 
-describe('a load that outlasts maxLoadMs', () => {
-  async function startTwo() {
-    const lab = await start();
-    const finishFirst = await startLoad(lab.a, 'k', { tags: ['t'] });
-    await pass(60_000);
-    return { ...lab, finishFirst, finishSecond: await startLoad(lab.a, 'k', { tags: ['t'] }) };
-  }
-  const fail = finish => expect(finish(Promise.reject(new Error('busy')))).rejects.toThrow('busy');
+async function startTwo() {
+  const lab = await start();
+  const finishFirst = await startLoad(lab.a, 'k', { tags: ['t'] });
+  await pass(60_000);
+  return { ...lab, finishFirst, finishSecond: await startLoad(lab.a, 'k', { tags: ['t'] }) };
+}
 
+const fail = finish => expect(finish(Promise.reject(new Error('busy')))).rejects.toThrow('busy');
+
+describe('a load that outlasts maxLoadMs', () => {
   it('is cached', async () => {
     const { a, finishFirst, warnings } = await startTwo();
     await finishFirst('first');

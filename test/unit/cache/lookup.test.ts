@@ -7,8 +7,8 @@ async function findOtherNamespaces({ network, instances }, name) {
   const question = Buffer.from(JSON.stringify({ kind: 'key', name, namespace: [] }));
   const options = { namespace: 'gwyh.cache', member: instances[0].node.id };
   const chunks = [];
+  const next = chunk => void chunks.push(Buffer.from(chunk));
   const replying = new Promise((complete, error) => {
-    const next = chunk => void chunks.push(Buffer.from(chunk));
     instances[1].node.requestStream('find', question, { next, complete, error }, options);
   });
   await network.until(replying);

@@ -6,6 +6,8 @@ import { CURRENT } from '../installations.mjs';
 const COUNT = 300;
 const BLOCK_MS = 2;
 
+const idsOf = (sender, pattern) => Array.from({ length: COUNT }, (_, i) => `burst/${sender.name}/${pattern}/${i}`);
+
 /**
  * The node that is about to stop, and one of the other release, each emit a burst of events and of jobs. Resolves with
  * a function that checks that the nodes that stay have handled each event, and each group each job.
@@ -13,7 +15,6 @@ const BLOCK_MS = 2;
 export async function emitBurst(cluster, stopping) {
   const staying = cluster.others(stopping);
   const senders = [stopping, staying.find(({ version }) => (version === CURRENT) !== (stopping.version === CURRENT))];
-  const idsOf = (sender, pattern) => Array.from({ length: COUNT }, (_, i) => `burst/${sender.name}/${pattern}/${i}`);
   for (const sender of senders) {
     for (const pattern of ['traffic', 'order.paid'])
       await sender.call('emitBurst', pattern, idsOf(sender, pattern), BLOCK_MS);

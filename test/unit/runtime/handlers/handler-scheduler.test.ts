@@ -140,6 +140,13 @@ it.each([
   expect(counts).toEqual(starts);
 });
 
+const countNextSlice = () => {
+  const before = started.length;
+  turn();
+  turn();
+  return started.length - before;
+};
+
 it.each([
   { bytes: 40_000, behindMs: 300, batch: 3 },
   { bytes: 30_000, behindMs: 300, batch: 10 },
@@ -148,11 +155,5 @@ it.each([
   deliver(30, new HandlerCost(), 10);
   react();
   scheduler.waitInOrder('a', { start() {}, since: now + behindMs, bytes });
-  const countNextSlice = () => {
-    const before = started.length;
-    turn();
-    turn();
-    return started.length - before;
-  };
   expect([countNextSlice(), countNextSlice()]).toEqual([batch, Math.min(10, 19 - batch)]);
 });
