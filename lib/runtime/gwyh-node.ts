@@ -77,7 +77,7 @@ export class GwyhNode {
   /** The service, host, process and versions that this node reports. */
   readonly instance: InstanceInfo;
   /** @internal */
-  readonly [INTERNALS]: NodeInternals;
+  readonly [INTERNALS]: NodeInternals & Pick<OwnInternals, 'shutdown'>;
 
   private readonly settings: NodeSettings;
   private readonly parts: NodeParts;
@@ -108,7 +108,6 @@ export class GwyhNode {
       send: (payload, zones, isForced) =>
         this.running?.messaging.events.gossip.broadcast(payload, zones, isForced) ?? 'queue_full',
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
-      isClosed: () => this.isClosed,
       handlersBehind: (origin, lane) => this.running?.handlersBehind(origin, lane),
       reportMissed: (info, lane) => this[INTERNALS].reportMissed(info, lane),
       handlersChanged: () => this.running?.messaging.handlersChanged(),
@@ -322,7 +321,7 @@ export class GwyhNode {
     // An undefined member would pass as "any".
     const query = this.parts.queries.parse(name, payload, { namespace, member: member ?? '' });
     this.parts.preambles.beforeMessage?.(namespace);
-    this.startedRequests().sendTo(member, query);
+    this.startedRequests().oneWay.send(member, query);
   }
 
   /**
@@ -330,8 +329,7 @@ export class GwyhNode {
    * handlers have ended, or after `closeTimeoutMs`. The node can still send. `close()` drains too.
    */
   async drain(): Promise<void> {
-    this.parts.handlers.drain();
-    await this.running?.messaging.drain();
+    await this[INTERNALS].shutdown.drain();
   }
 
   /** This node's current tags. */
@@ -462,7 +460,7 @@ export class GwyhNode {
 
   private startedRequests(): Messaging {
     const { running } = this;
-    if (running === undefined || running.messaging.client.isClosed) throw notRunningError(this);
+    if (running === undefined || this.parts.shutdown.hasReached('refusingRequests')) throw notRunningError(this);
     return running.messaging;
   }
 
@@ -521,13 +519,12 @@ export class GwyhNode {
     const { running, starting } = this;
     if (running !== undefined) this.parts.listeners.end.emit('closing');
     this.state = 'closed';
-    running?.beginClose();
+    this[INTERNALS].shutdown.beginClose();
     // Yield so that `closing` is set before a listener can call `close()` again.
     await undefined;
     // A pending start aborts when it sees the state.
     if (running === undefined) await starting?.catch(() => undefined);
-    this.parts.close((await running?.leave()) ?? 0);
-    running?.stop();
+    await this[INTERNALS].shutdown.close();
     await this.socket?.close();
     this.parts.joinState.readinessChanged(false);
     this.parts.listeners.readiness.emit(false);

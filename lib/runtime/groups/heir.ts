@@ -5,8 +5,6 @@ import type { LossListener } from './base/lost-events.js';
 
 /** Passes the application the dead letters of closing and departed instances of its service. Their last owners have counted them. */
 export class Heir {
-  isClosed = false;
-
   constructor(private readonly parts: MessagingParts & LossListener) {
     const { messenger } = parts;
     messenger.on([Kind.deadLetter], ({ from, id, body }) => {
@@ -16,18 +14,16 @@ export class Heir {
   }
 
   /** Goes on taking dead letters, but announces the close: instances that close together must not count on each other. */
-  beginClose(): void {
+  announce(): void {
     const { handlers } = this.parts;
-    if (this.isClosed || !handlers.groups.takesDeadLetters()) return;
+    if (this.parts.shutdown.hasReached('refusingDeadLetters') || !handlers.groups.takesDeadLetters()) return;
     // A method in a lazily loaded module has not been announced yet.
     handlers.groups.isHeir = true;
-    handlers.groups.isClosing = true;
     handlers.changed();
   }
 
-  /** Refuses further dead letters, since the application is about to close its database. */
-  close(): void {
-    this.isClosed = true;
+  /** Asks for no further dead letters, since the application is about to close its database. */
+  resign(): void {
     const { handlers } = this.parts;
     if (!handlers.groups.isHeir) return;
     handlers.groups.isHeir = false;
@@ -36,7 +32,7 @@ export class Heir {
 
   /** Returns the kind of the answer. */
   private take(body: Uint8Array | undefined): number {
-    if (this.isClosed) return Kind.deadLetterRefused;
+    if (this.parts.shutdown.hasReached('refusingDeadLetters')) return Kind.deadLetterRefused;
     const loss = body && decodeDeadLetter(body);
     if (loss === undefined) {
       this.parts.engine.counters.drop(body === undefined ? 'message_refused' : 'malformed');

@@ -144,26 +144,17 @@ export class Delivery {
     this.groupReceiver.beginDrain();
   }
 
-  /** Takes no more events for groups and services. */
-  closeReceivers(): void {
-    this.serviceReceiver.close();
-    this.groupReceiver.close();
-    this.groupSender.closing.awaitsOwnHandlers = false;
+  /** For a node that may live on: passes on only the events that another member can answer for. */
+  offerEvents(): void {
+    this.failedEmitters.joinTimes.stopWaiting();
+    this.groups.beginClose();
+    this.groupSender.closing.begin(this.parts.scheduler.now());
   }
 
   /** For a node that is about to leave: has members confirm its events, and no longer awaits their outcomes. */
-  beginHandOver(): void {
-    this.closeReceivers();
-    this.outcomes.beginHandOver();
-    this.groupSender.closing.awaitsReplicas = false;
-    this.beginEarlyHandOver();
-  }
-
-  /** For a node that may live on: passes on only the events that another member can answer for. */
-  beginEarlyHandOver(): void {
-    this.failedEmitters.joinTimes.stopWaiting();
-    this.groups.beginClose();
-    this.groupSender.beginHandOver();
+  releaseEvents(): void {
+    this.outcomes.checkNow();
+    this.offerEvents();
   }
 
   /** Counts and logs the events for groups and services that no member has confirmed. */

@@ -1,6 +1,7 @@
 import { Timer } from '../../engine/index.js';
-import type { MessagingParts } from '../routing/messaging-parts.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 import type { Delivery } from './delivery.js';
+import type { NodeParts } from './node-parts.js';
 
 /** Also the time that an event gets for its hand-over before a warning counts it, ms. */
 const REVIEW_MS = 250;
@@ -10,36 +11,27 @@ const REVIEW_MS = 250;
  * takes over are logged, and become dead letters after `closeTimeoutMs` if they can be stored.
  */
 export class Ending {
-  /** Set while the node waits for its events anyway, and gives them up at the end of that wait. */
-  isPaused = false;
-  private givesUpSince = Infinity;
   private warnedAt = -Infinity;
   private warnedWaiting = 0;
   private readonly timer = new Timer(now => this.review(now));
 
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: NodeParts,
+    private readonly scheduler: Scheduler,
     private readonly events: Delivery,
-  ) {}
-
-  begin(): void {
-    this.events.heir.beginClose();
-    this.events.groupSender.closing.hold.expectsKill = true;
-    this.events.beginEarlyHandOver();
-    this.parts.scheduler.after(this.timer, REVIEW_MS);
-  }
-
-  beginGivingUp(): void {
-    this.givesUpSince = Math.min(this.givesUpSince, this.parts.scheduler.now());
+  ) {
+    scheduler.after(this.timer, REVIEW_MS);
   }
 
   private review(now: number): void {
-    const { scheduler, settings, handlers } = this.parts;
+    const { shutdown, settings, handlers } = this.parts;
     const { groupSender, services } = this.events;
-    scheduler.after(this.timer, REVIEW_MS);
-    if (this.isPaused) return;
+    this.scheduler.after(this.timer, REVIEW_MS);
+    // These steps wait for the events anyway, and give them up at their end.
+    const isSettling = shutdown.hasReached('releasingEvents') && !shutdown.hasReached('awaitingDeadLetters');
+    if (isSettling || shutdown.hasReached('refusingRequests')) return;
     const cutoff = now - settings.closeTimeoutMs;
-    if (this.givesUpSince <= cutoff) {
+    if (shutdown.since('givingUp') <= cutoff) {
       groupSender.closing.giveUpStranded(cutoff, now);
       if (handlers.groups.takesDeadLetters()) services.giveUpWaiting(each => !each.confirm && each.emittedAt <= cutoff);
     }

@@ -1,8 +1,5 @@
-import type { GwyhEngine } from '../../engine/index.js';
-import type { DatagramSocket } from '../network/datagram-network.js';
-import type { EnginePump } from '../messaging/pump/engine-pump.js';
-import type { Delivery } from './delivery.js';
 import type { NodeParts } from './node-parts.js';
+import type { RunningNode } from './running-node.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
 export const MAX_TIMEOUTS = 5;
@@ -21,10 +18,7 @@ const NEWCOMER_MS = 500;
 /** Hands the last events over, and only then announces the leave: peers end their sessions when they receive it. */
 export async function leaveGracefully(
   { settings: { network, closeTimeoutMs }, queue }: NodeParts,
-  engine: GwyhEngine,
-  pump: EnginePump,
-  socket: DatagramSocket,
-  delivery: Delivery,
+  { engine, pump, socket, messaging: { events: delivery } }: RunningNode,
 ): Promise<void> {
   const { sender, receiver, services } = delivery;
   const pause = (ms: number): Promise<void> =>
@@ -37,13 +31,13 @@ export async function leaveGracefully(
   let limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
   let deadline = limit;
   let remaining = Infinity;
-  sender.beginClose(network.now());
+  sender.pollAll(network.now());
   for (;;) {
     const now = network.now();
     receiver.confirmAll();
     const awaited = sender.countAwaited(now);
     const isOverdue = now >= deadline;
-    if (isOverdue && delivery.groupSender.beginLastRound()) {
+    if (isOverdue && delivery.groupSender.closing.beginLastRound(now)) {
       deadline = now + Math.min(LINGER_MS, closeTimeoutMs);
       limit = deadline;
     }

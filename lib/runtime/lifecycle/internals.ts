@@ -63,7 +63,7 @@ interface EmitterInternals {
   setLossListener(listener: (loss: Loss) => void, isListening: () => boolean): void;
   /** See `OwnGroups.isHeir`. */
   becomeHeir(): void;
-  /** See `Messaging.settleEvents()`. */
+  /** See `Shutdown.settleEvents()`. */
   settleEvents(): Promise<void>;
 }
 
@@ -84,9 +84,9 @@ interface ListenerInternals {
   joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void;
   /** See `OwnGroups.listen()`. */
   listenAsService(listener: GroupListener, patterns?: Patterns): void;
-  /** See `Messaging.awaitLoopBacklog()`. */
+  /** See `Shutdown.awaitLoopBacklog()`. */
   awaitLoopBacklog(): Promise<void> | undefined;
-  /** See `Messaging.drainLoopBacklog()`. */
+  /** See `Shutdown.drainLoopBacklog()`. */
   drainLoopBacklog(gracePeriodMs: number): Promise<boolean> | undefined;
   /** Returns the requests whose handlers have not started to their callers. */
   refuseWaitingRequests(): void;
@@ -104,9 +104,9 @@ export interface TransportInternals extends SharedInternals, EmitterInternals, L
 
   /** See `RunningNode.explainPendingJoin()`. */
   explainPendingJoin(): string | undefined;
-  /** See `Messaging.announceEnd()`. */
+  /** See `Shutdown.announceEnd()`. */
   announceEnd(): void;
-  /** See `Messaging.endGracePeriod()`. */
+  /** See `Shutdown.endGracePeriod()`. */
   endGracePeriod(): Promise<void>;
 }
 

@@ -10,6 +10,7 @@ import type { Repeat } from '../preambles/sent-messages.js';
 import { Channels } from '../messaging/channels/channel.js';
 import { Diagnostics } from '../base/diagnostics.js';
 import { GwyhClosedError } from '../base/errors.js';
+import { ShutdownState } from '../base/shutdown-state.js';
 import type { Expectation } from '../config/expected-groups.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { ZoneSpellings } from '../config/zones.js';
@@ -31,7 +32,6 @@ interface PartsHost extends LabelSource, JoinHost {
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   handlersChanged(): void;
   handlersBehind(origin: NodeId, lane: string): void;
-  isClosed(): boolean;
   reportMissed(info: MissedInfo, lane: string): void;
   neededRepeat(channelId: string, member: NodeId | undefined): Repeat;
 }
@@ -45,6 +45,7 @@ export class NodeParts {
   readonly labels: MemberLabels;
   readonly listeners: NodeListeners;
   readonly joinState: JoinState;
+  readonly shutdown: ShutdownState;
   readonly missed: MissedNotifier;
   readonly undelivered: UndeliveredWarnings;
   readonly unhandled: UnhandledEvents;
@@ -77,6 +78,7 @@ export class NodeParts {
     this.labels = new MemberLabels(settings, host);
     this.listeners = new NodeListeners(logger);
     this.joinState = new JoinState(host, this.listeners.createList<JoinStage, JoinStage>());
+    this.shutdown = new ShutdownState(settings.closeTimeoutMs);
     this.handlerScheduler = new HandlerScheduler(network);
     this.missed = new MissedNotifier(network, this.labels, this.listeners, this.handlerScheduler);
     this.undelivered = new UndeliveredWarnings(logger);
@@ -101,7 +103,7 @@ export class NodeParts {
     this.backlogs = new Backlogs({
       clock: network,
       scheduler: this.handlerScheduler,
-      isClosed: host.isClosed,
+      isClosed: () => this.shutdown.hasReached('closing'),
       handlersBehind: host.handlersBehind,
       reportMissed: host.reportMissed,
     });
@@ -113,7 +115,7 @@ export class NodeParts {
       logger,
     });
     const name = { service: this.instance.service, host: this.instance.host };
-    this.handlers = new OwnHandlers(name, settings, this.meters, host.handlersChanged);
+    this.handlers = new OwnHandlers(name, settings, this.meters, this.shutdown, host.handlersChanged);
     this.queries = new QueryParser(settings);
     this.zoneSpellings = new ZoneSpellings(logger);
     this.zoneSpellings.note(settings.zone);

@@ -21,6 +21,7 @@ import type { MemberLabels } from '../monitoring/warnings/member-labels.js';
 import type { NodeInternals } from './internals.js';
 import type { NodeParts } from './node-parts.js';
 import type { RunningNode } from './running-node.js';
+import { Shutdown } from './shutdown.js';
 
 /** What a node shares with its internals. */
 interface InternalsHost extends Pick<NodeInternals, 'emitEvent'> {
@@ -40,10 +41,12 @@ export class OwnInternals implements NodeInternals {
   // Hidden from loggers, which may be given a client or a cache that holds this object.
   readonly #parts: NodeParts;
   readonly #host: InternalsHost;
+  readonly #shutdown: Shutdown;
 
   constructor(parts: NodeParts, host: InternalsHost) {
     this.#parts = parts;
     this.#host = host;
+    this.#shutdown = new Shutdown(parts, host.started);
     this.meters = parts.meters;
     this.labels = parts.labels;
     this.emitEvent = host.emitEvent;
@@ -69,6 +72,10 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.joinState;
   }
 
+  get shutdown(): Shutdown {
+    return this.#shutdown;
+  }
+
   get connectivity(): NodeInternals['connectivity'] {
     return this.#host.started()?.connectivity;
   }
@@ -78,7 +85,7 @@ export class OwnInternals implements NodeInternals {
   }
 
   get isEnding(): boolean {
-    return this.#parts.handlers.isEnding;
+    return this.#parts.shutdown.hasReached('endAnnounced');
   }
 
   get hasKeys(): boolean {
@@ -123,19 +130,16 @@ export class OwnInternals implements NodeInternals {
     handlers.changed();
   }
 
-  async settleEvents(): Promise<void> {
-    await this.#host.running()?.messaging.settleEvents();
+  settleEvents(): Promise<void> {
+    return this.#shutdown.settleEvents();
   }
 
   announceEnd(): void {
-    this.#beforeAnnouncedEnd();
-    // `close()` itself can take seconds.
-    this.#host.started()?.messaging.announceEnd();
+    this.#shutdown.announceEnd();
   }
 
-  async endGracePeriod(): Promise<void> {
-    this.#beforeAnnouncedEnd();
-    await this.#host.running()?.messaging.endGracePeriod();
+  endGracePeriod(): Promise<void> {
+    return this.#shutdown.endGracePeriod();
   }
 
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {
@@ -159,15 +163,15 @@ export class OwnInternals implements NodeInternals {
   }
 
   awaitLoopBacklog(): Promise<void> | undefined {
-    return this.#host.started()?.messaging.awaitLoopBacklog();
+    return this.#shutdown.awaitLoopBacklog();
   }
 
   drainLoopBacklog(gracePeriodMs: number): Promise<boolean> | undefined {
-    return this.#host.started()?.messaging.drainLoopBacklog(gracePeriodMs);
+    return this.#shutdown.drainLoopBacklog(gracePeriodMs);
   }
 
   refuseWaitingRequests(): void {
-    this.#host.started()?.messaging.refuseWaitingRequests();
+    this.#host.started()?.messaging.server.refuseWaiting('all');
   }
 
   reportMissed(info: MissedInfo, lane = APPLICATION_LANE): void {
@@ -221,9 +225,5 @@ export class OwnInternals implements NodeInternals {
 
   explainPendingJoin(): string | undefined {
     return this.#host.started()?.explainPendingJoin();
-  }
-
-  #beforeAnnouncedEnd(): void {
-    if (this.#host.running() !== undefined && !this.isEnding) this.#parts.listeners.end.emit('announced');
   }
 }

@@ -15,7 +15,6 @@ import { PortChecker } from '../routing/load-balancing/port-checker.js';
 import { EnginePump } from '../messaging/pump/engine-pump.js';
 import { VACANT_MS } from '../network/fallback-socket.js';
 import { FreezeDetector } from './freeze-detector.js';
-import { leaveGracefully } from './graceful-leave.js';
 import { describeKeys, fingerprintsOf } from '../config/cluster-keys.js';
 import { KeyFileWatcher } from '../config/key-file-watcher.js';
 import { LeftBehindWarnings } from '../monitoring/warnings/left-behind-warnings.js';
@@ -46,13 +45,12 @@ export class RunningNode {
   private keyFile: KeyFileWatcher | undefined;
   private freezes: FreezeDetector | undefined;
   private cancelExitWarnings: (() => void)[] = [];
-  private isClosing = false;
 
   constructor(
     private readonly parts: NodeParts,
     private readonly statusService: StatusService,
     keyring: Keyring,
-    private readonly socket: DatagramSocket,
+    readonly socket: DatagramSocket,
   ) {
     const { id, settings, listeners, labels } = parts;
     const { network } = settings;
@@ -221,24 +219,17 @@ export class RunningNode {
     this.pump.drainAfterCommand();
   }
 
-  /** The first step of closing. Silences what a node that leaves need not report. */
-  beginClose(): void {
-    this.isClosing = true;
+  /** Silences what a closing node need not report. */
+  stopWatching(): void {
     this.connectionWarnings.stop();
     this.connectivity.stop();
     this.keyFile?.stop();
     this.freezes?.stop();
   }
 
-  /** Waits for requests and the last broadcasts, and leaves the cluster. Returns how many no peer has confirmed. */
-  async leave(): Promise<number> {
+  /** Call after the leave. Returns the number of broadcasts that no peer has confirmed. */
+  discardUnconfirmed(): number {
     const { engine, messaging, parts } = this;
-    messaging.events.gossip.isClosing = true;
-    parts.handlers.drain();
-    await messaging.close();
-    await leaveGracefully(parts, engine, this.pump, this.socket, messaging.events);
-    const backlog = messaging.drainLoopBacklog();
-    if (backlog !== undefined && !(await backlog)) messaging.abandonLoopBacklog();
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
     engine.counters.countUndelivered(parts.queue.countBroadcasts());
@@ -257,6 +248,10 @@ export class RunningNode {
     this.engine.wipe();
   }
 
+  private get isClosing(): boolean {
+    return this.parts.shutdown.hasReached('closing');
+  }
+
   private losesEventsAtExit(): boolean {
     const { parts, messaging, engine, socket } = this;
     return this.connectivity.mayHaveInstances() && holdsUnsentAtExit(parts.queue, messaging.events, engine, socket);
@@ -265,7 +260,7 @@ export class RunningNode {
   /** Whether another instance has a cache, and would take this node's silence for a crash. */
   private alarmsCachesAtExit(): boolean {
     const { parts, messaging, engine } = this;
-    if (parts.handlers.isEnding || this.connectivity.isTool(messaging.messenger.self)) return false;
+    if (parts.shutdown.hasReached('endAnnounced') || this.connectivity.isTool(messaging.messenger.self)) return false;
     const hasCache = ({ id }: Member): boolean =>
       messaging.directory.profileOf(id).catalog.interest?.lanes.has(CACHE_LANE) === true;
     return engine.members.some(member => hasCache(member) && !this.connectivity.isTool(member));

@@ -1,5 +1,6 @@
 import type { GwyhEngine } from '../../engine/index.js';
 import type { Diagnostics } from '../base/diagnostics.js';
+import type { ShutdownState } from '../base/shutdown-state.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
 import type { Directory } from './directory/directory.js';
@@ -24,6 +25,7 @@ export interface MessagingParts {
   readonly directory: Directory;
   readonly join: JoinProgress;
   readonly joinState: JoinState;
+  readonly shutdown: ShutdownState;
   readonly reachability: Reachability;
   readonly router: Router;
   readonly labels: MemberLabels;

@@ -32,12 +32,10 @@ const FORGET_LEFT_BEHIND_MS = 30_000;
  */
 const BURST_SHARE = 1 / 4;
 
-type GossipSenderParts = Pick<DeliveryParts, 'preambles' | 'queue' | 'scheduler'> & GossipListenerParts;
+type GossipSenderParts = Pick<DeliveryParts, 'preambles' | 'queue' | 'scheduler' | 'shutdown'> & GossipListenerParts;
 
 /** Gossips this node's events, and follows their listeners. See docs/internals/protocol/flow-control.md. */
 export class GossipSender {
-  /** A closing node no longer holds events back for full handlers, since its send queue is about to be lost. */
-  isClosing = false;
   /** The lanes with events that can still be retransmitted. */
   private readonly lanes = new Map<Lane, GossipLane>();
   /** Members that have reported, and want none of these events. */
@@ -171,6 +169,11 @@ export class GossipSender {
       this.pacer.update(listener, now);
     }
     this.parts.scheduler.after(this.timer, POLL_MS);
+  }
+
+  /** A closing node no longer holds events back for full handlers, since its send queue is about to be lost. */
+  private get isClosing(): boolean {
+    return this.parts.shutdown.hasReached('closing');
   }
 
   private isWantedBy({ interest, zone }: Recipient, lane: Lane): boolean {

@@ -22,11 +22,10 @@ export class ServiceReceiver {
   received = 0;
   running = 0;
   private readonly emitters = new Map<NodeId, Emitter>();
-  private isClosed = false;
 
   /** @param deliveredFrom the sequence up to which no further event of an emitter will be delivered, if any is. */
   constructor(
-    private readonly parts: Pick<DeliveryParts, 'engine' | 'handlers' | 'messenger' | 'missed'>,
+    private readonly parts: Pick<DeliveryParts, 'engine' | 'handlers' | 'messenger' | 'missed' | 'shutdown'>,
     deliveredFrom: (emitter: NodeId) => number | undefined,
   ) {
     const { messenger } = parts;
@@ -69,7 +68,7 @@ export class ServiceReceiver {
       engine.counters.drop('malformed');
       return this.answer(from, id, 'dropped');
     }
-    const listener = this.isClosed ? undefined : handlers.groups.listenerOf(message);
+    const listener = this.parts.shutdown.hasReached('refusingEvents') ? undefined : handlers.groups.listenerOf(message);
     if (listener === undefined) return this.refuse(from, id);
     const emitter = this.emitterOf(from);
     const { events } = emitter;
@@ -113,11 +112,6 @@ export class ServiceReceiver {
     if (emitter === undefined) return;
     emitter.isGone = true;
     if (emitter.events.size === 0) this.emitters.delete(id);
-  }
-
-  /** Refuses all further events. */
-  close(): void {
-    this.isClosed = true;
   }
 
   /** A farewell or another listener may bring the events of an emitter that has departed. */

@@ -69,7 +69,6 @@ export class GroupReceiver implements HeldEventHost {
   private offeredBytes = 0;
   /** Set during a drain: whether each owner that was told of it has confirmed it. */
   private drainAcks: Map<NodeId, boolean> | undefined;
-  private isClosed = false;
   private readonly successors: Successors;
   /** Name the lines in messages. Counted for each node, so that a simulation does not depend on earlier ones. */
   private readonly lineIds = new WeakMap<WaitingLine, number>();
@@ -120,11 +119,6 @@ export class GroupReceiver implements HeldEventHost {
       for (const event of owner.events.values()) this.adoptUnasked(event);
     }
     if (owner.events.size === 0) this.owners.delete(id);
-  }
-
-  /** Refuses all further events. */
-  close(): void {
-    this.isClosed = true;
   }
 
   // HeldEventHost
@@ -255,7 +249,8 @@ export class GroupReceiver implements HeldEventHost {
 
   private passToHandlers(event: HeldEvent): void {
     const { message } = event;
-    const listener = this.isClosed ? undefined : this.parts.handlers.groups.listenerOf(message);
+    const isRefusing = this.parts.shutdown.hasReached('refusingEvents');
+    const listener = isRefusing ? undefined : this.parts.handlers.groups.listenerOf(message);
     if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
     else event.takeBack(Kind.groupRefused);
   }
@@ -303,10 +298,11 @@ export class GroupReceiver implements HeldEventHost {
     const offered = this.takeOffers(owner, id);
     const held = heldId === undefined ? undefined : owner.events.get(heldId);
     const isComplete = offered.length === offers && (heldId === undefined || held !== undefined);
-    // A closed node can only see a running event to its end.
-    const isAble = this.isClosed ? offered.length === 0 && held?.hasStarted : this.adopter.hasRoomFor(offered);
+    const isRefusing = this.parts.shutdown.hasReached('refusingEvents');
+    // A node that refuses events can only see a running event to its end.
+    const isAble = isRefusing ? offered.length === 0 && held?.hasStarted : this.adopter.hasRoomFor(offered);
     if (!isComplete || !isAble) {
-      if (this.isClosed) held?.takeBack(Kind.groupRefused);
+      if (isRefusing) held?.takeBack(Kind.groupRefused);
       return this.answer(owner, Kind.groupDeclined, id);
     }
     owner.handsOver = true;

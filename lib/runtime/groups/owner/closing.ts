@@ -40,10 +40,6 @@ export class Closing implements HandOverHost {
   readonly handOvers: HandOvers;
   readonly hold: DeadLetterHold;
   readonly awaitedAdopters: AwaitedAdopters;
-  /** While set, the events that this node runs itself stay as they are, so that a failure is still reported. */
-  awaitsOwnHandlers = true;
-  /** The same for the copies of an event for plain handlers, which no member can adopt. */
-  awaitsReplicas = true;
   /** The attempts whose members were asked to keep them. */
   private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
   /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
@@ -52,8 +48,6 @@ export class Closing implements HandOverHost {
   private readonly timer = new Timer(now => this.review(now));
   private readonly warningTimer = new Timer(now => void this.warnOfKill(now));
   private warnedCount = 0;
-  /** Until then, this node waits for an event that runs elsewhere than at its key's member. */
-  private returnsUntil = 0;
 
   constructor(
     private readonly parts: MessagingParts,
@@ -67,9 +61,9 @@ export class Closing implements HandOverHost {
     this.handOvers = new HandOvers(parts, this.hold, this);
   }
 
+  /** Asks members to become the owners of this node's events. Does nothing once the reviews have begun. */
   begin(now: number): void {
-    this.returnsUntil = now + this.parts.settings.closeTimeoutMs / 2;
-    this.hold.closingSince = now;
+    if (this.timer.isSet) return;
     this.parts.scheduler.at(this.warningTimer, now + this.parts.settings.closeTimeoutMs + WARNING_DELAY_MS);
     this.review(now);
   }
@@ -162,9 +156,11 @@ export class Closing implements HandOverHost {
     const { call: event, member } = attempt;
     if (this.released.has(attempt) || event.tracker?.confirm) return;
     const isOwn = member.id === this.parts.messenger.self.id;
-    if (isOwn && this.awaitsOwnHandlers) return;
+    // An event that this node runs itself stays, so that a failure is still reported.
+    if (isOwn && !this.parts.shutdown.hasReached('refusingEvents')) return;
     const mayMove = event.route.query.member === undefined;
-    if (!mayMove && this.awaitsReplicas) return;
+    // No member can adopt the copy of an event for a replica's plain handlers.
+    if (!mayMove && !this.parts.shutdown.hasReached('releasingEvents')) return;
     // If this node is killed while it waits, the member adopts the event without a hand-over.
     if (!isOwn) this.introductions.sendTo(member.id);
     if (mayMove && (isOwn ? event.state !== 'sent' : this.awaitsReturn(attempt, now))) {
@@ -272,7 +268,7 @@ export class Closing implements HandOverHost {
 
   /** Later emitters send a key to the key's member, so only that one can run the adopted events before theirs. */
   private awaitsReturn({ call: event, member }: Attempt<OutgoingEvent>, now: number): boolean {
-    if (event.key === undefined || now >= this.returnsUntil) return false;
+    if (event.key === undefined || now >= this.parts.shutdown.firstAttemptDeadline()) return false;
     const { handOvers } = this;
     return (
       handOvers.canAdopt(member.id, event, now) && (handOvers.chooseAdopter(event, now) ?? member.id) !== member.id

@@ -11,10 +11,7 @@ import type { OwnedEvents } from './owned-events.js';
 export class DeadLetterHold {
   /** Set while the node makes its last hand-overs. */
   isOverdue = false;
-  /** Set once the node has announced its end. */
-  expectsKill = false;
-  closingSince = Infinity;
-  /** As of the last review, since the search walks the members. */
+  /** Updated only at each review, since the search walks the members. */
   hasHeir = false;
 
   constructor(
@@ -39,9 +36,8 @@ export class DeadLetterHold {
     if (hasFailed || (event.keyLine?.isFailing && this.mayDropDeadLetter(event))) return true;
     // If all members are closing too, they would give the event up only at their end, which a kill may forestall.
     if (!this.hasHeir && this.parts.router.candidatesOf(event.route.query).length === 0) return true;
-    if (this.expectsKill && !this.mayDropDeadLetter(event)) return false;
-    // The first attempt gets some time to fail. The other half is left for the hand-over.
-    return now < Math.max(this.closingSince, event.admittedAt) + this.parts.settings.closeTimeoutMs / 2;
+    if (this.parts.shutdown.hasReached('expectingKill') && !this.mayDropDeadLetter(event)) return false;
+    return now < this.parts.shutdown.firstAttemptDeadline(event.admittedAt);
   }
 
   /** Whether this node's service has an heir that is not closing, for events that are restricted to these zones. */

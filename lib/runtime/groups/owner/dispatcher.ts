@@ -10,7 +10,6 @@ export const REVIEW_MS = 50;
 
 export interface DispatcherHost {
   readonly registrations: Registrations;
-  readonly isClosing: boolean;
   /** Whether events that were emitted earlier are about to be admitted for the member. */
   expectsEarlierEvents(member: NodeId): boolean;
   /** The event has left the queue, and has a member. */
@@ -176,7 +175,8 @@ export class Dispatcher {
     const isJoining = this.parts.join.isJoining(now);
     // For an old query the router would search all members for missing profiles. Their arrival wakes the dispatcher anyway.
     route.query.startedAt = isJoining ? event.waitingSince : now;
-    const own = this.host.isClosing && route.query.member === undefined ? [this.parts.messenger.self.id] : undefined;
+    const isOffering = this.parts.shutdown.hasReached('offeringEvents');
+    const own = isOffering && route.query.member === undefined ? [this.parts.messenger.self.id] : undefined;
     const choice =
       key === undefined
         ? this.balance(event, passed?.concat(own ?? []) ?? own, now)

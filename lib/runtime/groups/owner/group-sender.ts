@@ -55,7 +55,6 @@ export const ANSWER_KINDS = [
 export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, DispatcherHost {
   readonly registrations: Registrations;
   readonly events: OwnedEvents;
-  isClosing = false;
   /** Set by the emitters, which are created later. */
   expectsEarlierEvents = (_member: NodeId): boolean => false;
   private readonly rebalancer: Rebalancer;
@@ -239,18 +238,6 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     return [...this.events.list(), ...held].map(event => event.toWaiting(now));
   }
 
-  /** From now on, members are asked to become the owners of this node's events, unless a caller awaits the outcome. */
-  beginHandOver(): void {
-    if (this.isClosing) return;
-    this.isClosing = true;
-    this.closing.begin(this.parts.scheduler.now());
-  }
-
-  /** See `Closing.beginLastRound()`. */
-  beginLastRound(): boolean {
-    return this.closing.beginLastRound(this.parts.scheduler.now());
-  }
-
   /** Gives up the unfinished events. */
   stop(): void {
     this.closing.stop();
@@ -302,7 +289,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   // DispatcherHost
 
   dispatch(event: OutgoingEvent, target: Target, now: number): void {
-    if (!this.isClosing) return void this.begin(event, target, now);
+    if (!this.parts.shutdown.hasReached('offeringEvents')) return void this.begin(event, target, now);
     if (this.closing.followKey(event, now)) return;
     // If the event ran first, the hand-over of its followers would come too late.
     // A further attempt would not run at the key's member, which must be the one to adopt the key.

@@ -174,7 +174,7 @@ export class OwnedEvents {
     while (!this.budget.admits(route, bytes)) {
       const ownBytes = bytes + Math.max(this.keys.find(event)?.blockedBytes ?? 0, route.pending);
       // A member may be adopting the blocked events of a closing node.
-      const last = this.host.isClosing ? undefined : this.keys.findLastOfLargest(ownBytes);
+      const last = this.parts.shutdown.hasReached('offeringEvents') ? undefined : this.keys.findLastOfLargest(ownBytes);
       if (last === undefined) return false;
       const explanation = explainFull(last.keyLine);
       this.finish(last);

@@ -91,7 +91,6 @@ export class ReplicaOutcomes {
   total = 0;
   size = 0;
   private readonly replicas = new Map<NodeId, Replica>();
-  private isClosing = false;
   private readonly checkTimer = new Timer(() => this.check());
 
   constructor(
@@ -170,11 +169,14 @@ export class ReplicaOutcomes {
     this.replicas.delete(id);
   }
 
-  /** From now on, an event counts as finished when a replica has it, unless its outcome is needed. */
-  beginHandOver(): void {
-    this.isClosing = true;
+  checkNow(): void {
     this.parts.scheduler.cancel(this.checkTimer);
     this.check();
+  }
+
+  /** Whether an event counts as finished when a replica has it, unless its outcome is needed. */
+  private get isReleasing(): boolean {
+    return this.parts.shutdown.hasReached('releasingEvents');
   }
 
   private receiveOutcome(from: NodeId, id: number, outcome: HandlerOutcome, error?: HandlerError): void {
@@ -193,7 +195,7 @@ export class ReplicaOutcomes {
       if (event.id > delivered) break;
       const wasSent = event.entry.members.get(from) === 'sent';
       if (!wasSent || event.id < oldestOpen) this.lose(event, from, wasSent ? 'memberLost' : 'dropped');
-      else if (this.isClosing && !event.confirm) this.receiveOutcome(from, event.id, 'done');
+      else if (this.isReleasing && !event.confirm) this.receiveOutcome(from, event.id, 'done');
     }
   }
 
@@ -217,7 +219,7 @@ export class ReplicaOutcomes {
   }
 
   private scheduleCheck(): void {
-    this.parts.scheduler.after(this.checkTimer, this.isClosing ? CLOSING_CHECK_MS : KEEP_ALIVE_MS);
+    this.parts.scheduler.after(this.checkTimer, this.isReleasing ? CLOSING_CHECK_MS : KEEP_ALIVE_MS);
   }
 
   private lose(event: LoggedEvent, id: NodeId, reason: GwyhUndeliveredReason): void {

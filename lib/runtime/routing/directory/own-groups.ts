@@ -48,8 +48,6 @@ export class OwnGroups {
   takesDeadLetters = (): boolean => false;
   /** Set while such an application runs, so that other nodes may send it the dead letters of its service. */
   isHeir = false;
-  /** Whether the heir is shutting down. */
-  isClosing = false;
   attempts: readonly AttemptRule[] = [];
   private readonly listeners = new Map<string, GroupListener>();
   /** One for each server with handlers outside groups. */

@@ -9,6 +9,7 @@ import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
 import type { Handling } from './handling.js';
 import { APPLICATION_LANE, type Interest, OwnInterest } from './interest.js';
 import { OwnGroups } from './own-groups.js';
+import type { ShutdownState } from '../../base/shutdown-state.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { type HandlerName, handlerName } from '../../messaging/messages.js';
 import { Catalog, compileName, type Profile } from './profile.js';
@@ -35,8 +36,6 @@ export interface Registration extends Account {
 
 /** This node's handlers and tags. They can be set before the node starts. */
 export class OwnHandlers {
-  isDraining = false;
-  isEnding = false;
   readonly groups = new OwnGroups(this);
   readonly interest: OwnInterest;
   tags: Tags;
@@ -48,6 +47,7 @@ export class OwnHandlers {
     readonly name: MemberName,
     private readonly settings: NodeSettings,
     readonly meters: Meters,
+    private readonly shutdown: ShutdownState,
     private readonly onChange: () => void,
   ) {
     this.tags = settings.tags;
@@ -65,13 +65,14 @@ export class OwnHandlers {
 
   get profile(): Profile {
     if (this.cachedProfile !== undefined) return this.cachedProfile;
+    const isDraining = this.shutdown.hasReached('draining');
     const names: string[] = [];
     const patterns: string[] = [];
     for (const [fullName, { isAdvertised, isListedWhileDraining, matches }] of this.byFullName) {
-      if (isAdvertised && (isListedWhileDraining || !this.isDraining))
+      if (isAdvertised && (isListedWhileDraining || !isDraining))
         (matches === undefined ? names : patterns).push(fullName);
     }
-    if (this.isDraining && this.advertisesNames) names.push(DRAINING_KEY);
+    if (isDraining && this.advertisesNames) names.push(DRAINING_KEY);
     const interest = this.settings.observer ? undefined : this.interest.current;
     const announced = this.fits(interest) ? interest : undefined;
     const catalog = new Catalog(names, patterns, announced, this.describeHandling(announced));
@@ -132,18 +133,6 @@ export class OwnHandlers {
     this.changed();
   }
 
-  /** Withdraws the advertised names for good. */
-  drain(): void {
-    this.isDraining = true;
-    this.changed();
-  }
-
-  /** Drains, and announces `Handling.ending`. */
-  end(): void {
-    this.isEnding = true;
-    this.drain();
-  }
-
   changed(): void {
     this.cachedProfile = undefined;
     this.onChange();
@@ -161,9 +150,9 @@ export class OwnHandlers {
       ...(!isEmpty && { adopts: true }),
       ...(!isEmpty && this.groups.takesDeadLetters() && { deadLetters: true }),
       ...(isHeir && { heir: true }),
-      ...(isHeir && this.groups.isClosing && { closing: true }),
-      ...(this.isDraining && !isEmpty && { draining: true }),
-      ...(this.isEnding && { ending: true }),
+      ...(isHeir && this.shutdown.hasReached('offeringEvents') && { closing: true }),
+      ...(this.shutdown.hasReached('draining') && !isEmpty && { draining: true }),
+      ...(this.shutdown.hasReached('endAnnounced') && { ending: true }),
     };
   }
 

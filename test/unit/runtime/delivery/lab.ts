@@ -1,4 +1,5 @@
 import { Counters } from '../../../../lib/engine/context/counters.js';
+import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
 import { Log } from '../../../../lib/runtime/base/log.js';
 import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
 import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
@@ -281,6 +282,7 @@ export class Lab extends Clock {
       network: { wallClock: () => this.time, endOfTurn: queueMicrotask, random: bytes => bytes.set([0, 0, 0, 128]) },
       ...options,
     };
+    this.shutdown = new ShutdownState(this.settings.closeTimeoutMs);
     this.engine = createEngine(this);
     this.queue = new BroadcastQueue(
       (payload, zones) => this.broadcast(payload, zones),
@@ -291,6 +293,7 @@ export class Lab extends Clock {
       ...createMessaging(this),
       settings: this.settings,
       handlers: { groups: this.ownGroups, name: { service: 'shop' } },
+      shutdown: this.shutdown,
       engine: this.engine,
       scheduler: this.scheduler,
       queue: this.queue,
@@ -338,6 +341,17 @@ export class Lab extends Clock {
     if (!isReady) return;
     this.ready();
     this.pass(10_000);
+  }
+
+  releaseEvents() {
+    this.shutdown.enter('releasingEvents', this.time);
+    this.delivery.releaseEvents();
+  }
+
+  beginLeave() {
+    this.sender.sendPending();
+    this.shutdown.enter('leaving', this.time);
+    this.sender.pollAll(this.time);
   }
 
   ready() {

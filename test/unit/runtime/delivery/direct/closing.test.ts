@@ -31,7 +31,7 @@ describe('a closing emitter', () => {
     ['it has said farewell', 0, sayFarewell],
   ])('with three events, if %s, waits for %i', (_, count, act) => {
     times(3, () => lab.emit());
-    lab.sender.beginClose(lab.time);
+    lab.beginLeave();
     act();
     lab.pass(1_000);
     expect(lab.delivery.countUnconfirmed(lab.time)).toBe(count);
@@ -39,7 +39,7 @@ describe('a closing emitter', () => {
 
   it('polls again after each answer', () => {
     lab.emit();
-    lab.sender.beginClose(lab.time);
+    lab.beginLeave();
     listener.confirm(0);
     times(3, () => lab.sender.countAwaited(lab.time));
     expect(listener.take().map(({ count }) => count)).toEqual([1, 0, 0]);
@@ -52,7 +52,7 @@ describe('a closing emitter', () => {
   ])('with %i events, and links heard for %i ms, waits for its farewell: %s', (events, ms, waits) => {
     lab.gossip();
     times(events, () => lab.emit());
-    lab.sender.beginClose(lab.time);
+    lab.beginLeave();
     lab.pass(ms);
     expect(lab.sender.sayFarewell(lab.time)).toBe(waits);
   });
@@ -146,7 +146,7 @@ describe('a farewell', () => {
 });
 
 it('a closing emitter does not wait for a listener that has confirmed without a poll', () => {
-  lab.sender.beginClose(lab.time);
+  lab.beginLeave();
   lab.emit();
   lab.pass(1);
   listener.confirm(1);

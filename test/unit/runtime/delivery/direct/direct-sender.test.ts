@@ -42,7 +42,7 @@ describe('the window', () => {
     lab.emit();
     listener.confirm(0, { room: -1, request: 'gap' });
     expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, ackDelay: 'delayed' })));
-    lab.sender.beginClose(lab.time);
+    lab.beginLeave();
     expect(listener.take()).toMatchObject([{ last: 2, ackDelay: 'normal' }, { count: 0 }]);
   });
 });
@@ -610,7 +610,7 @@ describe('a poll', () => {
     lab.emit();
     act();
     listener.take();
-    lab.sender.beginClose(lab.time);
+    lab.beginLeave();
     expect(listener.take()).toEqual([]);
   });
 });

@@ -229,7 +229,7 @@ describe('the send queue', () => {
   });
 
   it.each([
-    ['the node closes', () => void (lab.delivery.gossip.isClosing = true)],
+    ['the node closes', () => lab.shutdown.enter('closing', lab.time)],
     ['their member is down', () => listener.become('down')],
     ['they are in another zone', () => ['us']],
   ])('holds nothing for full handlers if %s', (_, act) => {
@@ -255,7 +255,8 @@ describe('while the links are full', () => {
   });
 
   it('a waiting emit fails when the node closes', async () => {
-    lab.areLinksFull = lab.delivery.gossip.isClosing = true;
+    lab.areLinksFull = true;
+    lab.shutdown.enter('closing', lab.time);
     const wait = burst(1);
     lab.queue.close(new Error('closed'));
     lab.delivery.stop();

@@ -97,7 +97,7 @@ describe('a member that comes up a minute after the failure', () => {
 
   it.each([
     ['it gives no answer for 2 s', () => lab.pass(1)],
-    ['this node closes first', () => lab.delivery.beginHandOver()],
+    ['this node closes first', () => lab.releaseEvents()],
   ])('is told if %s', (_, act) => {
     lab.pass(1_999);
     expect(takePositions(member)).toEqual([]);

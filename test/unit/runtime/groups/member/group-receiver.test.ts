@@ -45,7 +45,7 @@ describe('an event', () => {
     ['is malformed', 'groupDropped', ['malformed'], () => emitter.send('groupEvent', 1)],
     ['is for another group', 'groupRefused', [], () => send(1, { group: 'h' })],
     ['finds no room', 'groupRefused', [], () => send(1, { pattern: 'b' })],
-    ['reaches a closing node', 'groupRefused', [], () => [lab.delivery.beginHandOver(), send(1)]],
+    ['reaches a closing node', 'groupRefused', [], () => [lab.releaseEvents(), send(1)]],
   ])('that %s is answered with %s', (_, answer, drops, act) => {
     act();
     expect([answers(), lab.drops, events, lab.delivery.groupReceiver.countRunning()]).toEqual([[answer], drops, [], 0]);

@@ -87,7 +87,7 @@ describe('a hand-over', () => {
     ['has the largest payload', 'groupAdopted', () => offer(3, { payload: Buffer.alloc(100) })],
     ['is too large', 'groupDeclined', () => offer(3, { payload: Buffer.alloc(101) })],
     ['is malformed', 'groupDeclined', () => (offers++, emitter.send('groupOffer', 100))],
-    ['reaches a closing node', 'groupDeclined', () => lab.delivery.beginHandOver()],
+    ['reaches a closing node', 'groupDeclined', () => lab.releaseEvents()],
   ])('of which an event %s is answered with %s', (_, answer, act) => {
     offer(2);
     act();
@@ -122,7 +122,7 @@ describe('a hand-over', () => {
     const event = hold(1);
     if (hasStarted) event.begin();
     takeKinds(emitter);
-    lab.delivery.beginHandOver();
+    lab.releaseEvents();
     handOver(1);
     expect(takeKinds(emitter)).toEqual(answers);
   });

@@ -51,10 +51,7 @@ describe('an event', () => {
     ['is down', () => first.become('down')],
     ['is cut off', () => first.setPath('cut')],
     ['loses its stream', () => [(first.path = 'lost'), first.discardStream()]],
-    [
-      'is silent while the emitter closes',
-      () => [first.setPath('silent'), lab.delivery.beginHandOver(), lab.pass(2_500)],
-    ],
+    ['is silent while the emitter closes', () => [first.setPath('silent'), lab.releaseEvents(), lab.pass(2_500)]],
   ])('moves only if it was not transmitted to a member that %s', (_, act) => {
     lab.emit();
     first.isCongested = true;
@@ -70,8 +67,8 @@ describe('an event', () => {
       'is silent',
       () => [first.setPath('silent'), lab.pass(3_000), second.setPath('silent'), lab.emit(), lab.pass(100)],
     ],
-    ['pauses while the emitter closes', () => [first.setPath('silent'), lab.delivery.beginHandOver(), lab.pass(2_400)]],
-    ['answers while the emitter closes', () => [lab.delivery.beginHandOver(), lab.pass(3_000)]],
+    ['pauses while the emitter closes', () => [first.setPath('silent'), lab.releaseEvents(), lab.pass(2_400)]],
+    ['answers while the emitter closes', () => [lab.releaseEvents(), lab.pass(3_000)]],
   ])('stays with a member that %s', (_, act) => {
     first.isCongested = true;
     lab.emit();
@@ -129,7 +126,7 @@ describe('an event', () => {
     start(RETRYING);
     lab.emit('a');
     lab.emit('b');
-    times(2, () => lab.delivery.beginHandOver());
+    times(2, () => lab.releaseEvents());
     lab.emit('b');
     expect(first.take('groupRelease')).toHaveLength(2);
   });

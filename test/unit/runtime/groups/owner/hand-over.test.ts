@@ -7,7 +7,7 @@ const ERROR = { name: 'TypeError', message: 'No.' };
 let lab;
 beforeEach(() => (lab = new GroupLab()));
 
-const close = () => lab.delivery.beginHandOver();
+const close = () => lab.releaseEvents();
 const createTracker = confirm => ({ confirm, copies: new Set(), settle: vi.fn<() => void>() });
 
 describe('an owner whose application takes dead letters', () => {

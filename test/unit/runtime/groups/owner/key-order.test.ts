@@ -65,7 +65,7 @@ describe('the events of a key', () => {
     const member = lab.addWorker();
     times(3, () => emit('k'));
     takeEvents(member);
-    lab.delivery.beginHandOver();
+    lab.releaseEvents();
     expect(sequences(member.take('groupOffer'))).toEqual([2, 3]);
     lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
     expect([takeEvents(member), lab.losses, lab.delivery.pending]).toEqual([[], [], 0]);
@@ -75,22 +75,22 @@ describe('the events of a key', () => {
     const member = lab.addWorker();
     for (const tracker of [undefined, createTracker(), undefined]) emit('k', { tracker });
     takeEvents(member);
-    lab.delivery.beginHandOver();
+    lab.releaseEvents();
     lab.pass(1_000);
     expect(member.inbox).toEqual([]);
-    expect([lab.owner.beginLastRound(), sequences(member.take('groupOffer'))]).toEqual([true, [3]]);
+    expect([lab.owner.closing.beginLastRound(lab.time), sequences(member.take('groupOffer'))]).toEqual([true, [3]]);
   });
 
   it('are offered, and not sent, if the first has no member yet when the node closes', () => {
     times(2, () => emit('k'));
-    lab.delivery.beginHandOver();
+    lab.releaseEvents();
     const member = lab.addWorker();
     expect([takeEvents(member), sequences(member.take('groupOffer'))]).toEqual([[], [1, 2]]);
   });
 
   it.each(['before', 'after'])('do not start if they come %s the answer to the hand-over of an earlier one', when => {
     const member = lab.addWorker();
-    lab.delivery.beginHandOver();
+    lab.releaseEvents();
     emit('k');
     takeEvents(member);
     if (when === 'before') emit('k');

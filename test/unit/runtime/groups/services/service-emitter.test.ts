@@ -146,7 +146,7 @@ describe('a confirmed event', () => {
     const members = [lab.add(), lab.add(WORKER)];
     const outcome = confirm();
     transmit();
-    lab.delivery.beginHandOver();
+    lab.releaseEvents();
     finish(members[0]);
     expect([await isPending(outcome), members[1].take('groupRelease')]).toEqual([true, []]);
     finish(members[1]);
