@@ -94,7 +94,7 @@ export class InvalidationBus {
 
   broadcast(topic: CacheTopic, invalidation: Invalidation): Promise<void> {
     const payload = encode(topic, invalidation);
-    // Those with a digest are mostly fills, and would evict newer values.
+    // An invalidation with a digest is not repeated: most are fills, and would evict newer values.
     const isRepeated = this.joinState.isAlone && invalidation.digest === undefined;
     if (isRepeated && this.sentWhileIsolated.length < MAX_REPEATS) this.sentWhileIsolated.push(payload);
     if (!invalidation.isAlias) this.totals[topic].invalidationsSent++;

@@ -23,7 +23,7 @@ export interface TransactionTraits {
 export class Transaction implements OpenWrite {
   /** A snapshot is as old as the outermost transaction. */
   readonly start: Moment;
-  /** The same on `performance.now()`. */
+  /** The time of `start` on the clock of `performance.now()`. */
   readonly startedAt: number;
   readonly isStrict: boolean;
   /** Shared with the outer transaction. */

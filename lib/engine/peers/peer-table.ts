@@ -312,7 +312,7 @@ export class PeerTable {
     return peer;
   }
 
-  /** Of two sessions opened at once, whether this is the one that the smaller id began. */
+  /** If both sides open a session at once, both keep the one that the smaller id began. */
   private prefers(session: Session): boolean {
     const isOurs = session.role === 'initiator';
     return isOurs === this.context.options.id < session.remoteId;

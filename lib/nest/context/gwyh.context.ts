@@ -11,7 +11,7 @@ import { withoutOrderingKey } from '../codec/ordering-key-header.js';
  */
 export type GwyhContextArgs = [pattern: string, meta: BroadcastMeta, metadata: EventMetadata];
 
-/** Of an event for a queue group or a service, which have a sequence of their own. */
+/** Describes an event for a queue group or a service. Such events have a sequence of their own. */
 export interface AttemptMeta extends BroadcastMeta {
   readonly attempt?: number;
 }
@@ -84,7 +84,7 @@ export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
     return withoutOrderingKey(this.metadata);
   }
 
-  /** The same as {@link getHeaders}, under the name that Nest's own contexts use. */
+  /** An alias of {@link getHeaders}, with the name that Nest's own contexts use. */
   getMetadata(): EventMetadata {
     return withoutOrderingKey(this.metadata);
   }

@@ -61,7 +61,7 @@ export const HANDSHAKE_DROPS = [
   'bad_cookie',
   /** The box inside OkBoss or GoTeam does not open. */
   'bad_box',
-  /** The same OkBoss again, too often or after its session was dropped. */
+  /** An OkBoss was repeated too often, or after its session was dropped. */
   'resend_limited',
   'session_gone',
   /** The session table is full. */

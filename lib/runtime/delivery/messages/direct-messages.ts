@@ -39,7 +39,7 @@ const MAX_UINT32 = 2 ** 32 - 1;
 /** Consecutive events, as one listener gets them. The message's id is `last`. */
 export interface EventsMessage {
   readonly flags: number;
-  /** Of the interest by which the emitter chose the events. */
+  /** The epoch of the interest by which the emitter chose the events. */
   readonly epoch: number;
   /** The last sequence that was sent to this listener before. */
   readonly previous: number;

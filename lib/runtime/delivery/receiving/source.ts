@@ -29,7 +29,7 @@ const ASK_AGAIN_TICKS = 2_000 / TICK_MS;
 const LATE_TICKS = LATE_MS / TICK_MS;
 const FAILED_TICKS = 3_000 / TICK_MS;
 
-/** The same if the emitter only may be holding events back. If it is cut off, it may return with them. */
+/** A source waits longer for events that the emitter may be holding back, because a cut-off emitter may return with them. */
 const OPEN_TICKS = 25_000 / TICK_MS;
 
 export type SourceParts = Pick<DeliveryParts, 'directory' | 'interest' | 'leftBehind'> & InboxParts & ReportsParts;

@@ -346,7 +346,7 @@ export class GroupReceiver implements HeldEventHost {
     return { ...message, header: { origin: identity, deadLettersTo, ...header } };
   }
 
-  /** Of an owner that has crashed, only the profile shows that it stored dead letters. */
+  /** Reads the profile, because a crashed owner cannot say that it stored dead letters. */
   private serviceOfHeir(id: NodeId): string | undefined {
     const { directory } = this.parts;
     return Supports.inheritance(directory.profileOf(id).catalog.handling) ? directory.nameOf(id)?.service : undefined;

@@ -135,7 +135,7 @@ export class OwnedEvents {
     event.tracker?.settle();
   }
 
-  /** The same after its member's report. The next event of its key goes at once, without waiting for a timer. */
+  /** Ends an event that its member has reported as done, and sends the next one of its key without waiting for a timer. */
   succeedAndSendNext(event: OutgoingEvent, now: number): void {
     const next = this.remove(event);
     if (next !== undefined) {

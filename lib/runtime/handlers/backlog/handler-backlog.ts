@@ -110,7 +110,7 @@ export class HandlerBacklog {
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
   }
 
-  /** The same for an event of a queue group, whose owner keeps it if there is no room. Returns whether there is. */
+  /** Queues an event of a queue group, or returns false if there is no room. Its owner then keeps it. */
   offer(
     queue: HandlerQueue,
     group: IncomingGroupEvent,
@@ -137,7 +137,7 @@ export class HandlerBacklog {
     for (const queue of this.active) for (const { group } of queue.list()) group?.handBack(mayStay);
   }
 
-  /** The same, for the events that another member can run at once. */
+  /** Returns to their owners the waiting events that another member can run at once. */
   handBackMovable(): void {
     for (const queue of this.active) for (const { group } of queue.list()) if (group?.hasOtherMember) group.handBack();
   }

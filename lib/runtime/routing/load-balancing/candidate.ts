@@ -37,7 +37,7 @@ export class Candidate {
   /** Geometric moving average, which a rare slow request moves little. Includes the slack; 0 until it is measured. */
   private latencyMs = 0;
   private measuredAt = 0;
-  /** The same average of the open requests under which the latency was measured. 0 until a reply has arrived. */
+  /** Moving average of the open requests under which the latency was measured. 0 until a reply has arrived. */
   private depth = 0;
   private failureRate = 0;
   private ratedAt = 0;
