@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { GwyhCache, GwyhCacheModule, GwyhInvalidates } from '../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { transportInternalsOf } from '../../../lib/runtime/internal.js';
+import { createAppCluster, on, startApp } from '../../simulation/delivery/applications.js';
 import { gate } from '../../support/nodes/cache-cluster.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
@@ -108,6 +109,26 @@ describe('an instance that has announced its end', () => {
     writer.crash();
     await cluster.pass(60_000, 1_000);
     expect(held()).not.toContain('product');
+  });
+
+  it('leaves no stale entry if it is killed while it waits for dead letters', async () => {
+    const cluster = createAppCluster();
+    const imports = [GwyhCacheModule.forRoot()];
+    const send = on('receipt', { queue: 'mail', attempts: 2 }, () => cluster.sleep(60_000));
+    const mail = await startApp(cluster, 'mail', [send], { hasDeadLetters: false, imports });
+    const shop = await startApp(cluster, 'shop', [], { imports, providers: [Jobs] });
+    await cluster.pass(6_000);
+    shop.client.emit('receipt', 1);
+    void shop.app.get(Jobs).reprice(NEVER);
+    await cluster.pass(1_000);
+    void shop.app.close();
+    await cluster.pass(7_000);
+    const cache = mail.app.get(GwyhCache);
+    await cluster.outcome(cache.wrap('list', () => 1));
+    expect(shop.node.isClosed).toBe(false);
+    shop.crash();
+    await cluster.pass(60_000, 1_000);
+    expect(cache.has('list')).toBe(false);
   });
 
   it('does not warn of a method that ends in time', async () => {
