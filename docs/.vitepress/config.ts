@@ -21,6 +21,10 @@ export default defineConfig({
     attrs: { disable: true },
     config: md => md.use(repositoryLinks).use(literalCode).use(mermaidBlocks),
   },
+  // The tables of options need the room of the outline.
+  transformPageData({ relativePath, frontmatter }) {
+    if (relativePath === 'reference/options.md') Object.assign(frontmatter, { aside: false, pageClass: 'wide-tables' });
+  },
   buildEnd: ({ outDir }) => copyLinkedFiles(outDir),
   // The search index and Mermaid are large, and load only when they are needed.
   vite: { build: { chunkSizeWarningLimit: 2_000 } },

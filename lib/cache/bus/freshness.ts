@@ -8,9 +8,10 @@ const SLOW_GAP_MS = 1_000;
 
 export type FreshnessReport = Pick<CacheStatus, 'state' | 'lostAddresses' | 'lostNames'>;
 
+// See docs/internals/protocol/cache.md.
 /**
  * How current the caches of a node are: current, behind or partitioned. A value is hidden while a gap is open that is
- * newer than the value's load. See docs/internals/protocol/cache.md.
+ * newer than the value's load.
  */
 export class Freshness implements GapListener {
   private readonly gaps = new Map<object, OpenGap>();

@@ -31,7 +31,8 @@ const DEFAULT_ROUND_TRIP_MS = 100;
 /** Departed members whose receive offset is kept. A larger cluster keeps all, because a partition may heal. */
 const MAX_DEPARTED = 4_096;
 
-/** Reliable, at-most-once messages to single members, ordered within a lane. See docs/internals/protocol/unicast.md. */
+// See docs/internals/protocol/unicast.md.
+/** Reliable, at-most-once messages to single members, ordered within a lane. */
 export class Unicast implements ConnectionHost {
   /** Queued and unacknowledged bytes for all members. */
   queuedBytes = 0;

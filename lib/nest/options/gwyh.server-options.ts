@@ -17,7 +17,7 @@ export interface GwyhServerOptions {
   concurrency?: number;
   /**
    * Memory for events that wait for a handler, 65,536 to 4,294,967,296 bytes. Beyond it, events are dropped and `missed` is
-   * raised. Queue groups and each channel get the same amount again. Default: 67,108,864.
+   * raised. Queue groups get the same amount again. So does each channel, but at least 64 MiB. Default: 67,108,864.
    */
   maxHandlerBacklogBytes?: number;
   /** Whether `@MessagePattern()` handlers are served. Default: false. */

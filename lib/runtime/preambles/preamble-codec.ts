@@ -1,4 +1,4 @@
-/** The formats of docs/internals/protocol/preambles.md. */
+// The formats of docs/internals/protocol/preambles.md.
 import { NODE_ID_BYTES, type NodeId, readUint, writeUint } from '../../engine/index.js';
 
 const NUMBER_BYTES = 6;

@@ -18,9 +18,10 @@ export type BeforeMessage = (namespace?: string) => void;
 /** What the listener of a channel's gaps must report. */
 export type GapTracking = Pick<Gaps, 'settleAll'>;
 
+// See docs/internals/protocol/preambles.md.
 /**
  * Keeps the application's messages from overtaking the channels with the option `sendAhead`, which are known here by
- * their ids. See docs/internals/protocol/preambles.md.
+ * their ids.
  */
 export class Preambles {
   /** May send on such a channel, ahead of the message that the calling code is about to send. */

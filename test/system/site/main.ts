@@ -26,6 +26,7 @@ const SEARCHES = {
   yarn: '/guides/installation.html',
   swc: '/guides/installation.html',
   'image size': '/guides/installation.html',
+  'memory usage': '/operations/production.html',
   Fargate: '/operations/deployment.html',
   Heroku: '/operations/deployment.html',
   'rate limiting': '/guides/migrating.html',
@@ -80,6 +81,21 @@ async function checkDiagrams(page) {
   console.log('  The SVG and Mermaid diagrams are shown');
 }
 
+async function checkWidths(page) {
+  await page.setViewportSize({ width: 1280, height: 800 });
+  for (const [path, selector] of [
+    ['/reference/options.html', 'main table'],
+    ['/', 'main .language-sh pre'],
+  ]) {
+    await page.goto(ORIGIN + path);
+    const hidden = await page
+      .locator(selector)
+      .evaluateAll(all => all.map(each => each.scrollWidth - each.clientWidth));
+    assert.equal(Math.max(...hidden), 0, `"${selector}" of ${path} scrolls sideways at 1280 px.`);
+  }
+  console.log('  The tables of options and the install command fit into 1280 px');
+}
+
 checkLinks();
 const browser = await launchChromium();
 try {
@@ -95,6 +111,7 @@ try {
   });
   await checkSearch(page);
   await checkDiagrams(page);
+  await checkWidths(page);
   assert.deepEqual(errors, []);
 } finally {
   await browser.close();
