@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { CACHE_OPTIONS } from '../../../lib/cache/base/cache-options.js';
 import { MODULE_OPTION_PATHS } from '../../../lib/nest/options/gwyh.module-options.js';
 import { resolveSettings } from '../../../lib/runtime/config/node-settings.js';
 import { readOptions } from '../../../lib/runtime/config/option-reader.js';
@@ -29,6 +30,11 @@ describe('docs/reference/options.md', () => {
     const options = [...NODE_OPTION_PATHS, ...MODULE_OPTION_PATHS, ...Object.keys(MODULE_EXTRAS), 'name'];
     expect(rows.map(row => row.option).toSorted()).toEqual(options.toSorted());
     expect(rows.flatMap(row => row.variables).toSorted()).toEqual(VARIABLES.toSorted());
+  });
+
+  it('lists every option of the cache once', () => {
+    const listed = checkedRows('reference/options.md', 'cache options').flatMap(([names]) => names.match(/\w+/g) ?? []);
+    expect(listed.toSorted()).toEqual([...Object.keys(CACHE_OPTIONS), 'transactions'].toSorted());
   });
 
   it.each(rows.filter(row => row.fallback.startsWith('`')))('has the default of $option', row => {
