@@ -5,7 +5,7 @@ const TRACKS = [
   ['endAnnounced', 'expectingKill', 'givingUp'],
 ] as const;
 
-/** See docs/internals/architecture.md#shutdown for what a node does in each phase. */
+// See docs/internals/architecture.md#shutdown for what a node does in each phase.
 export type ShutdownPhase = (typeof TRACKS)[number][number];
 
 /** How far a node's shutdown has got. Only `Shutdown` advances it. */
