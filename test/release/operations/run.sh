@@ -18,7 +18,7 @@ export PATH="$PATH:/usr/sbin:$tools/bin:$tools/debian/usr/bin"
   micromamba create --quiet --yes --prefix "$tools" --channel conda-forge docker-compose etcd kubernetes-{client,server}=1.34
 [ -x "$tools/bin/pm2" ] || npm install --global --prefix "$tools" --ignore-scripts pm2@7.0.4
 if ! hash dnsmasq ip promtool 2> /dev/null; then
-  apt-get update -qq
+  flock /var/lib/apt/lists apt-get update -qq
   apt-get install -qq --yes --no-install-recommends dnsmasq-base iproute2
   # Unpacked rather than installed, so that no system service starts. Debian 12 has no separate promtool package.
   (cd "$scratch" && { apt-get download -qq promtool 2> /dev/null || apt-get download -qq prometheus; })

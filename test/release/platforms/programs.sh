@@ -21,7 +21,8 @@ install_once() {
   [ ! -e "$tools/$1/installed" ] || return 0
   rm -rf "${tools:?}/$1"
   mkdir -p "$tools/$1"
-  apt-get update -qq
+  # Steps run side by side, and apt-get fails at once if another one is updating.
+  flock /var/lib/apt/lists apt-get update -qq
   (cd "$tools/$1" && "install_$1")
   touch "$tools/$1/installed"
 }
