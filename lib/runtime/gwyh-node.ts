@@ -422,7 +422,7 @@ export class GwyhNode {
     const parsed = parseKeys(keys, this.settings.logger);
     this.rotations++;
     const rotation = this.rotations;
-    const keyring = await makeKeyring(this.settings.cluster, parsed);
+    const keyring = await makeKeyring(this.settings.cluster, parsed, this.settings.logger);
     if (this.state !== 'running') {
       throw new GwyhClosedError('The node is not running: pass the keys to its constructor, or await start() first.');
     }
@@ -491,7 +491,7 @@ export class GwyhNode {
   private async open(): Promise<void> {
     const { settings, statusService } = this;
     try {
-      const keyring = await makeKeyring(settings.cluster, settings.keys?.reveal());
+      const keyring = await makeKeyring(settings.cluster, settings.keys?.reveal(), settings.logger);
       if (settings.keys !== undefined) statusService.keyFingerprints = fingerprintsOf(keyring);
       const isIpv6 = settings.isFamilyFlexible && (await needsIpv6(settings.network, settings.peers));
       const socket = await bindSocket(

@@ -3,6 +3,7 @@
 // A node beyond its published API
 export type { CacheInternals, TransportInternals } from './lifecycle/internals.js';
 export type { SilentDeparture } from './members/silent-departures.js';
+export type { AskOptions } from './requests/call-all.js';
 export { cacheInternalsOf, logOf, toolInternalsOf, transportInternalsOf } from './node-internals.js';
 export { createNode, fallbackScopes, type HandlerActivity, type NodeScope, nodeScope } from './node-scope.js';
 

@@ -110,6 +110,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent' | 'l
     whenInputHandled: doNothing,
     findReplicaByKey: doNothing,
     advertisedBy: () => [],
+    hasEnded: () => false,
     explainFailedJoin: doNothing,
     explainPendingJoin: doNothing,
   };

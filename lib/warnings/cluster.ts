@@ -84,7 +84,7 @@ export const CLUSTER_WARNINGS: Entries<'CLUSTER'> = {
       "receive each other's messages.",
     remedy:
       'Set `cluster` in both projects: to different names to separate them, or to the same name if they belong ' +
-      'together.',
+      'together. A separate cluster also needs its own port, in `bind` and `peers`.',
   },
   GWYH_CLUSTER_SERVICE_NAME_SHARED: {
     cause:

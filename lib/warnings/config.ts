@@ -33,6 +33,13 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
       'references can be guessed, so replace those promptly.',
     see: '../operations/deployment.md#key-rotation',
   },
+  GWYH_CONFIG_PASSPHRASE_MEMORY: {
+    cause:
+      'Deriving a key from a passphrase takes 256 MiB for a moment, which exceeds the memory limit. The system ' +
+      'may kill the process, so this warning also goes to stderr.',
+    remedy: 'Raise the limit, or use a `hex:` key, which needs no such memory.',
+    see: '../operations/deployment.md#cluster-keys',
+  },
   GWYH_CONFIG_KEY_FILE_IGNORED: {
     cause: 'Both `GWYH_KEYS` and `GWYH_KEYS_FILE` are set. The file is not read.',
     remedy: 'Set only one of the two variables.',

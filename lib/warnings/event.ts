@@ -41,6 +41,13 @@ export const EVENT_WARNINGS: Entries<'EVENT'> = {
     remedy: 'Follow the advice for that reason. Use `@OnGwyhMissed()` to reload any state that depends on events.',
     see: '../guides/events.md#missed-events',
   },
+  GWYH_EVENT_LOOP_STOPPED: {
+    cause:
+      'An instance runs in a worker thread that was blocked for seconds without computing. Thread pools do that ' +
+      'between tasks, so events and invalidations stay unsent until a later task. A breakpoint in a task looks the same.',
+    remedy:
+      "Let the pool wait in the event loop (Piscina: `atomics: 'disabled'`), or emit and invalidate in the main thread.",
+  },
   GWYH_EVENT_BACKPRESSURE: {
     cause:
       'A listener (an instance that handles the event) cannot keep up with the emitted events, so `emit()` takes ' +

@@ -6,7 +6,7 @@ import {
   GwyhUnsupportedError,
   type MemberResult,
 } from '../../runtime/index.js';
-import { cacheInternalsOf } from '../../runtime/internal.js';
+import { type AskOptions, cacheInternalsOf } from '../../runtime/internal.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type CacheTopic } from '../base/invalidation.js';
 import type { Departures } from './departures.js';
 import { encode } from './invalidation-codec.js';
@@ -14,8 +14,15 @@ import { GwyhUnconfirmedError } from './unconfirmed-error.js';
 
 export const CONFIRM_REQUEST = 'invalidate';
 
+/** How often a confirmation looks whether the members that it still awaits have ended, ms. */
+const POLL_MS = 100;
+
 export function meansNoCache(error: unknown): boolean {
   return error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
+}
+
+function hasConfirmed({ error }: MemberResult): boolean {
+  return error === undefined || meansNoCache(error);
 }
 
 /** Both sides of `confirm`, which sends an invalidation as a request too. */
@@ -46,9 +53,9 @@ export class Confirmation {
       await this.awaitJoin(deadline);
       results = await this.ask(payload, this.msUntil(deadline));
     }
-    const failures = results.flatMap(({ member, error }) =>
-      error === undefined || meansNoCache(error) ? [] : [{ member, error }],
-    );
+    const failures = results
+      .filter(result => !hasConfirmed(result) && !this.hasEnded(result.member.id, results))
+      .map(({ member, error }) => ({ member, error: error! }));
     if (failures.length === 0) return;
     // Up to release 0.5.0, a member refuses the request between its close and its leave.
     const refusing = failures.filter(({ error }) => error instanceof GwyhBusyError).map(({ member }) => member.id);
@@ -58,9 +65,44 @@ export class Confirmation {
     if (unconfirmed.length > 0) throw new GwyhUnconfirmedError(unconfirmed);
   }
 
-  private ask(payload: Uint8Array, timeoutMs: number): Promise<MemberResult[]> {
-    const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
-    return this.node.requestAll(CONFIRM_REQUEST, payload, options);
+  /** Omits members whose process has ended. A request to one waits for seconds, in case it restarts. */
+  private async ask(payload: Uint8Array, timeoutMs: number): Promise<MemberResult[]> {
+    const { clock } = this.node;
+    const results: MemberResult[] = [];
+    const awaited = new Set<MemberId>();
+    const rest = new AbortController();
+    let cancelPoll: (() => void) | undefined;
+    const poll = (): void => {
+      if (awaited.size > 0 && [...awaited].every(id => this.hasEnded(id, results))) rest.abort();
+      else cancelPoll = clock.schedule(clock.now() + POLL_MS, poll);
+    };
+    const options: AskOptions = {
+      namespace: CACHE_NAMESPACE,
+      advertised: false,
+      includeSelf: false,
+      timeoutMs,
+      signal: rest.signal,
+      onAsk: members => {
+        for (const { id } of members) awaited.add(id);
+        cancelPoll = clock.schedule(clock.now() + POLL_MS, poll);
+      },
+      onResult: result => {
+        awaited.delete(result.member.id);
+        results.push(result);
+      },
+    };
+    try {
+      return await this.node.requestAll(CONFIRM_REQUEST, payload, options);
+    } catch (error) {
+      if (rest.signal.aborted) return results;
+      throw error;
+    } finally {
+      cancelPoll?.();
+    }
+  }
+
+  private hasEnded(id: MemberId, results: readonly MemberResult[]): boolean {
+    return cacheInternalsOf(this.node).hasEnded(id, () => results.filter(hasConfirmed).map(({ member }) => member.id));
   }
 
   private async awaitJoin(deadline: number): Promise<void> {

@@ -42,10 +42,13 @@ function loadSodium(): Sodium {
   try {
     return require('sodium-native') as Sodium;
   } catch (error) {
+    const fix =
+      process.permission !== undefined
+        ? "Node.js's permission model needs --allow-addons, and on Linux --allow-fs-read=/etc/alpine-release. "
+        : 'If you bundle the application, mark "sodium-native" as external and deploy it in node_modules. ';
     // oxlint-disable-next-line preserve-caught-error -- The cause lists dozens of paths, which would bury the remedy.
     throw new Error(
-      `nestjs-gwyh cannot load its native addon "sodium-native" (${reasonOf(error as Error)}). ` +
-        'If you bundle the application, mark "sodium-native" as external and deploy it in node_modules. ' +
+      `nestjs-gwyh cannot load its native addon "sodium-native" (${reasonOf(error as Error)}). ${fix}` +
         'Otherwise see the supported platforms in nestjs-gwyh/docs/guides/installation.md.',
     );
   }

@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
 import { Keyring, passphraseSalt, sodium } from '../../engine/index.js';
 import { GwyhOptionsError, REDACTED } from '../base/errors.js';
+import type { Log } from '../base/log.js';
+import { consoleLogger } from '../base/logger.js';
 
 /** Minimum passphrase length. A recorded Hello allows offline guessing, so short passphrases are refused. */
 export const MIN_PASSPHRASE = 8;
@@ -14,10 +16,10 @@ const KEYLESS = new TextEncoder().encode('gwyh: loopback only, no secret!!');
  * Derives the keyring. Each passphrase takes about half a second in the thread pool, once per process. Passphrases are
  * derived in sequence because each needs 256 MiB.
  */
-export async function makeKeyring(cluster: string, keys: readonly string[] | undefined): Promise<Keyring> {
+export async function makeKeyring(cluster: string, keys: readonly string[] | undefined, log?: Log): Promise<Keyring> {
   if (keys === undefined) return Keyring.derive(cluster, [KEYLESS]);
   const raw: Uint8Array[] = [];
-  for (const key of keys) raw.push(rawBytes(key) ?? (await stretch(key, cluster)));
+  for (const key of keys) raw.push(rawBytes(key) ?? (await stretch(key, cluster, log)));
   return Keyring.derive(cluster, raw);
 }
 
@@ -47,12 +49,13 @@ const stretched = new Map<string, Promise<Uint8Array>>();
 const MAX_STRETCHED = 64;
 
 /** Argon2id with the moderate limits of libsodium (3 passes over 256 MiB), salted with the cluster's name. */
-function stretch(passphrase: string, cluster: string): Promise<Uint8Array> {
+function stretch(passphrase: string, cluster: string, log: Log | undefined): Promise<Uint8Array> {
   const id = createHash('sha256')
     .update(JSON.stringify([cluster, passphrase]))
     .digest('base64');
   const known = stretched.get(id);
   if (known !== undefined) return known;
+  if (log !== undefined) warnOfLowMemory(log);
   const raw = new Uint8Array(RAW_KEY_BYTES);
   const password = Buffer.from(passphrase.normalize('NFKC'));
   const done = sodium
@@ -76,4 +79,17 @@ function stretch(passphrase: string, cluster: string): Promise<Uint8Array> {
   stretched.set(id, done);
   done.catch(() => stretched.delete(id));
   return done;
+}
+
+/** Under a container's limit the allocation succeeds, and the kernel then kills the process without a word. */
+function warnOfLowMemory(log: Log): void {
+  // Without a limit, this is 0, undefined or huge. Other runtimes may lack the function.
+  const limit = process.constrainedMemory?.() || Infinity;
+  if (limit === Infinity || process.memoryUsage.rss() + sodium.crypto_pwhash_MEMLIMIT_MODERATE <= limit) return;
+  const message =
+    'Deriving a key from a passphrase takes 256 MiB of memory on top of what the process uses, and its limit is ' +
+    `${Math.round(limit / 2 ** 20)} MiB. The system may kill it now. Raise the limit, or use a "hex:" key.`;
+  log.warn('GWYH_CONFIG_PASSPHRASE_MEMORY', message);
+  // The application's logger may buffer its lines until the start has ended.
+  log.to(consoleLogger).warn('GWYH_CONFIG_PASSPHRASE_MEMORY', message);
 }

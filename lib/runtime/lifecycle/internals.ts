@@ -151,6 +151,8 @@ export interface CacheInternals extends SharedInternals {
   whenInputHandled(): Promise<void> | undefined;
   /** See `RequestClient.findByKey()`. Considers the members of this service that advertise the name, by default in all zones. */
   findReplicaByKey(namespace: string, name: string, key: string, zones?: readonly string[]): NodeId | undefined;
+  /** See `RunningNode.hasEnded()`. */
+  hasEnded(id: NodeId, answered: () => NodeId[]): boolean;
   /** See `RunningNode.explainFailedJoin()`. */
   explainFailedJoin(): string | undefined;
 }

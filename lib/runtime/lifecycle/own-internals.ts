@@ -215,6 +215,10 @@ export class OwnInternals implements NodeInternals {
     return names.flatMap(({ fullName, isPattern }) => patternOfName(fullName, isPattern) ?? []);
   }
 
+  hasEnded(id: NodeId, answered: () => NodeId[]): boolean {
+    return this.#host.started()?.hasEnded(id, answered) ?? false;
+  }
+
   explainFailedJoin(): string | undefined {
     return this.#host.started()?.explainFailedJoin();
   }

@@ -1,3 +1,4 @@
+import { isMainThread } from 'node:worker_threads';
 import {
   type Endpoint,
   formatEndpoint,
@@ -32,6 +33,7 @@ import { holdsUnsentAtExit } from './unsent-events.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { CACHE_LANE } from '../messaging/channels/channel.js';
 import { warnAtExit } from '../monitoring/warnings/exit-warning.js';
+import { StoppedLoopWarning } from '../monitoring/warnings/stopped-loop-warning.js';
 
 /** Runs an engine on a bound socket, and passes its reports to the node's other parts. Holds derived keys. */
 export class RunningNode {
@@ -151,6 +153,7 @@ export class RunningNode {
         warnAtExit('GWYH_SHUTDOWN_UNSENT_MESSAGES', () => this.losesEventsAtExit(), settings.logger),
         warnAtExit('GWYH_SHUTDOWN_SKIPPED', () => this.alarmsCachesAtExit(), settings.logger),
       ];
+    if (settings.network === udpNetwork && !isMainThread) this.pump.loopWatch = new StoppedLoopWarning(settings.logger);
     this.seeds.start();
     queue.retry();
   }
@@ -203,6 +206,14 @@ export class RunningNode {
   portClosed(endpoint: Endpoint): void {
     this.pump.portClosed(endpoint);
     this.messaging.reachability.portClosed(endpoint);
+  }
+
+  /**
+   * See `PortChecker.hasEnded()`. Only without keys do all members bind loopback. With keys, a loopback address may be
+   * that of another host, and Windows reports the port of a member that binds all interfaces as free.
+   */
+  hasEnded(id: NodeId, answered: () => NodeId[]): boolean {
+    return this.parts.settings.keys === undefined && this.portChecker.hasEnded(id, answered(), this.seeds.current);
   }
 
   /** Tells an origin to slow down, because its events wait in a backlog. */

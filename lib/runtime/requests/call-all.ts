@@ -16,6 +16,11 @@ const ALL_PROFILES = 'profiles';
 /** How long after a member has come up `find()` waits for its profile, ms. */
 const PROFILE_MS = 2_000;
 
+export interface AskOptions extends RequestAllOptions {
+  /** Receives the members that are about to be asked. */
+  readonly onAsk?: (members: readonly MemberInfo[]) => void;
+}
+
 type Action<T> = (now: number) => Promise<T>;
 
 /** Lists or asks every matching member, as soon as the member list is complete. */
@@ -123,7 +128,7 @@ export class AllCaller {
 
   private gather(
     query: Query,
-    options: RequestAllOptions,
+    options: AskOptions,
     listed: readonly MemberInfo[],
     now: number,
   ): Promise<MemberResult[]> {
@@ -135,6 +140,7 @@ export class AllCaller {
       // A tool or an ending member may leave or stall at any time, which must not delay or fail the application's calls.
       .filter(member => query.member !== undefined || !(isVisitor(member) || this.parts.directory.isEnding(member.id)));
     if (members.length === 0) return Promise.resolve([]);
+    options.onAsk?.(members);
     const cancellers: (() => void)[] = [];
     const results: MemberResult[] = [];
     let remaining = members.length;

@@ -63,6 +63,8 @@ export const BURST_GAP_MS = 20;
 
 /** Drives an engine: sends its datagrams, dispatches its events and sets its timer. */
 export class EnginePump {
+  /** Set in a worker thread, whose event loop a pool may stop. */
+  loopWatch: { check(): void; stop(): void } | undefined;
   private readonly sender: DatagramSender;
   private readonly inputWait: InputWait;
   private readonly sendBarrier: SendBarrier;
@@ -185,6 +187,7 @@ export class EnginePump {
    * directly follow. A busy node gathers small messages for as long as more keep coming.
    */
   drainAfterEmit(bytes: number): void {
+    this.loopWatch?.check();
     this.gatheredBytes += bytes;
     if (this.isTurnDue) return;
     // `engine.now` was just set for this message.
@@ -244,6 +247,7 @@ export class EnginePump {
 
   stop(): void {
     this.isStopped = true;
+    this.loopWatch?.stop();
     this.cancelTimer();
     this.sendBarrier.release();
   }
