@@ -38,10 +38,10 @@ async function startThree(options = {}) {
   return { seed, writer, reader, join };
 }
 
-async function expectQuickConfirmation({ confirm }) {
+async function timeConfirmation({ confirm }) {
   const startedAt = performance.now();
   await confirm(30_000);
-  expect(performance.now() - startedAt).toBeLessThan(10_000);
+  return performance.now() - startedAt;
 }
 
 const UNCONFIRMED = { name: 'GwyhUnconfirmedError' };
@@ -49,7 +49,7 @@ const UNCONFIRMED = { name: 'GwyhUnconfirmedError' };
 it('a confirmation does not wait for a killed process', async () => {
   const { writer, reader } = await startThree();
   await reader.kill();
-  await expectQuickConfirmation(writer);
+  expect(await timeConfirmation(writer)).toBeLessThan(10_000);
 });
 
 it('a confirmation does not wait for a killed seed whose restart has taken its port', async () => {
@@ -57,7 +57,7 @@ it('a confirmation does not wait for a killed seed whose restart has taken its p
   await seed.kill();
   const restarted = await join({ bind: seed.address, peers: [seed.address, writer.address] });
   await until(() => restarted.node.isReady && writer.node.members().some(({ id }) => id === restarted.node.id));
-  await Promise.all([writer, restarted].map(expectQuickConfirmation));
+  expect(Math.max(...(await Promise.all([writer, restarted].map(timeConfirmation))))).toBeLessThan(10_000);
 });
 
 it('a confirmation fails for a process that runs, but does not answer', async () => {
