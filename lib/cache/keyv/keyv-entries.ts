@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type GwyhNode, optionParsers } from '../../runtime/index.js';
 import { BusClient } from '../bus/bus-client.js';
-import { type KeyvSettings, maxRemembered } from '../base/cache-options.js';
+import { type KeyvSettings, maxOpenFills, maxRemembered } from '../base/cache-options.js';
 import { Counters, type GwyhCacheStats, statsOf } from '../base/cache-stats.js';
 import type { FlushReason } from '../bus/flush-log.js';
 import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
@@ -92,7 +92,7 @@ export class KeyvEntries implements Subscriber {
   ) {
     const { maxEntries, maxBytes } = settings;
     this.entries = new ExpiringTable({ maxEntries, maxBytes, node, now: () => Date.now() });
-    this.fills = new TaggedTable(maxRemembered(settings));
+    this.fills = new TaggedTable(maxOpenFills(settings));
     this.changes = new RecentChanges(maxRemembered(settings), settings.sharedStoreLagMs);
     this.logger = settings.logger;
     this.client = new BusClient(node, settings, this);

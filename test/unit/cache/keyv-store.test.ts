@@ -50,6 +50,19 @@ it.each(WRITES)('%s() drops the copies and running fills of other instances', as
   expect(await b.get('k')).toBe('new');
 });
 
+it.each([
+  [12_000, { maxEntries: 50_000, maxBytes: '32MiB' }],
+  [101_000, { maxEntries: 200_000 }],
+])('an overtaken fill is not stored after %i other misses, with %j', async (misses, options) => {
+  const { a, b, settle } = await start(options);
+  const finish = await startLoad(b, 'k');
+  await a.del('k');
+  await settle();
+  for (let i = 0; i < misses; i++) await b.get(`revoked:${i}`);
+  await finish('old');
+  expect(await b.get('k')).toBeUndefined();
+});
+
 it('overlapping fills of one value keep each other, and expire separately', async () => {
   const { a, b, settle } = await start();
   const finish = await startLoad(b, 'k', 5_000);
