@@ -7,7 +7,7 @@ import type { Subscriber } from './subscriber.js';
 const MAX_PATHS = 16;
 
 /** The outermost namespaces of a member's invalidations. Undefined stands for any. */
-interface Writer extends Record<CacheTopic, Set<string | undefined>> {
+interface Writer extends Record<CacheTopic, readonly (string | undefined)[]> {
   hasWrittenWhileEnding: boolean;
 }
 
@@ -23,12 +23,13 @@ export class Writers {
   }
 
   record(from: MemberId, topic: CacheTopic, invalidation: Invalidation): void {
-    if (!this.writers.has(from))
-      this.writers.set(from, { cache: new Set(), keyv: new Set(), hasWrittenWhileEnding: false });
+    if (!this.writers.has(from)) this.writers.set(from, { cache: [], keyv: [], hasWrittenWhileEnding: false });
     const writer = this.writers.get(from)!;
     const paths = writer[topic];
     const path = outerPathOf(invalidation);
-    paths.add(paths.size < MAX_PATHS || paths.has(path) ? path : undefined);
+    const noted = paths.length < MAX_PATHS || paths.includes(path) ? path : undefined;
+    // A Set, or an array that has grown, would take over 100 bytes more for each member.
+    if (!paths.includes(noted)) writer[topic] = paths.concat([noted]);
     writer.hasWrittenWhileEnding ||= this.internals.connectivity?.isEnding(from) === true;
   }
 
@@ -36,6 +37,6 @@ export class Writers {
   mayOwe({ id, isReplica, hasAnnouncedEnd }: SilentDeparture, cache: Subscriber): boolean {
     const writer = this.writers.get(id);
     if (hasAnnouncedEnd && !writer?.hasWrittenWhileEnding) return false;
-    return isReplica || [...(writer?.[cache.topic] ?? [])].some(path => path === undefined || cache.uses(path));
+    return isReplica || (writer?.[cache.topic] ?? []).some(path => path === undefined || cache.uses(path));
   }
 }

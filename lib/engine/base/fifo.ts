@@ -2,7 +2,8 @@
  * A first-in, first-out queue on a growing ring: push and shift in constant time, no garbage while it keeps its size.
  */
 export class Fifo<T> {
-  private ring: (T | undefined)[] = Array.from({ length: 8 });
+  /** Starts small, because each member has several queues that stay empty. */
+  private ring: (T | undefined)[] = [undefined];
   private head = 0;
   private count = 0;
 
@@ -48,13 +49,13 @@ export class Fifo<T> {
   }
 
   clear(): void {
-    this.ring = Array.from({ length: 8 });
+    this.ring = [undefined];
     this.head = 0;
     this.count = 0;
   }
 
   private grow(): void {
-    this.ring = Array.from({ length: 2 * this.count }, (_, i) => this.at(i));
+    this.ring = Array.from({ length: Math.max(8, 2 * this.count) }, (_, i) => this.at(i));
     this.head = 0;
   }
 }
