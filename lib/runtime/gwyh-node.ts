@@ -517,7 +517,7 @@ export class GwyhNode {
 
   private async shut(): Promise<void> {
     const { running, starting } = this;
-    if (running !== undefined) this.parts.listeners.end.emit('closing');
+    if (running !== undefined) this.parts.listeners.end.emit();
     this.state = 'closed';
     this[INTERNALS].shutdown.beginClose();
     // Yield so that `closing` is set before a listener can call `close()` again.

@@ -59,7 +59,6 @@ export type { WarningCode } from './base/warning-codes.js';
 // Events
 export type { BroadcastEvent } from '../engine/index.js';
 export { mergeMissed } from './listeners/missed-notifier.js';
-export type { EndStage } from './listeners/node-listeners.js';
 export { ORDERING_KEY_HEADER, parseOrderingKey, readOrderingKey } from './messaging/ordering-key.js';
 export { ACCEPTED } from './messaging/pump/broadcast-queue.js';
 export { compilePattern, hasWildcards } from './messaging/wildcards.js';

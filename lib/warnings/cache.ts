@@ -86,9 +86,11 @@ export const CACHE_WARNINGS: Entries<'CACHE'> = {
   },
   GWYH_CACHE_WRITE_UNFINISHED: {
     cause:
-      'The instance left the cluster while a method with `keysOf` or `tagsOf` was running, such as a scheduled job. ' +
+      'The instance left the cluster, or expected to be killed, while a method with `keysOf` or `tagsOf` was running, such as a scheduled job. ' +
       'Other instances may serve the rows that it has changed until those expire.',
-    remedy: 'Await the method in a shutdown hook, or name its entries with `keys` or `tags`.',
+    remedy:
+      'Await the method in a shutdown hook, with a `gracePeriodMs` and a stop timeout that allow for it. Or name its ' +
+      'entries with `keys` or `tags`.',
     see: 'cache.md#writes-during-a-shutdown',
   },
   GWYH_CACHE_FLUSHED: {

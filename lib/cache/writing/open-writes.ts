@@ -1,10 +1,13 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { cacheInternalsOf, type EndStage, type Log } from '../../runtime/internal.js';
+import { cacheInternalsOf, type Log } from '../../runtime/internal.js';
 import { asParting, type Invalidation } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
 import { Repeats } from './repeats.js';
 
 /** A call of a write method, or a transaction. */
+/** Bounds the writes that never end. The oldest is forgotten first. */
+const MAX_WRITES = 10_000;
+
 export interface OpenWrite {
   /** The invalidations that will follow it, as far as they are known. */
   listOwed(): readonly Invalidation[];
@@ -28,8 +31,9 @@ export class OpenWrites {
   ) {}
 
   add(write: OpenWrite): void {
+    if (this.writes.size >= MAX_WRITES) this.writes.delete(this.writes.values().next().value!);
     this.writes.add(write);
-    this.stopFollowingEnd ??= cacheInternalsOf(this.node).onEnd(stage => this.beforeEnd(stage));
+    this.stopFollowingEnd ??= cacheInternalsOf(this.node).onEnd(() => this.beforeEnd());
   }
 
   delete(write: OpenWrite): void {
@@ -39,23 +43,22 @@ export class OpenWrites {
     this.stopFollowingEnd = undefined;
   }
 
-  private beforeEnd(stage: EndStage): void {
+  private beforeEnd(): void {
     if (!cacheInternalsOf(this.node).connectivity?.mayHaveInstances()) return;
     const owed = new Repeats();
     for (const write of this.writes) for (const invalidation of write.listOwed()) owed.add(invalidation, {});
     // The client logs a failure.
     for (const [invalidation] of owed.list()) this.client.invalidate(asParting(invalidation)).catch(() => undefined);
-    // Until the close, a method can still end in time.
-    if (stage !== 'closing') return;
+    // After an announced end, a kill may leave no later chance to warn.
     for (const { incompleteMethod } of this.writes) if (incompleteMethod !== undefined) this.warn(incompleteMethod);
   }
 
   private warn(method: string): void {
     this.logger.warnOnce(
       'GWYH_CACHE_WRITE_UNFINISHED',
-      `${method} is still running while the instance leaves the cluster, so its "keysOf" and "tagsOf" cannot be ` +
-        'invalidated. Other instances may serve stale values until those expire. Await the method in a shutdown hook, ' +
-        'or name its entries with "keys" or "tags".',
+      `${method} is still running while the instance stops. If it does not finish, its "keysOf" and "tagsOf" are not ` +
+        'invalidated, and other instances may serve stale values. Await the method in a shutdown hook and allow for it ' +
+        'in "gracePeriodMs", or name its entries with "keys" or "tags".',
       method,
     );
   }

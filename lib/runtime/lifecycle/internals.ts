@@ -7,7 +7,7 @@ import type { ServiceTarget } from '../groups/services/service-emitter.js';
 import type { Patterns } from '../routing/directory/interest.js';
 import type { GroupListener, GroupPattern } from '../routing/directory/own-groups.js';
 import type { GapListener } from '../preambles/gaps.js';
-import type { BroadcastOptions, EndStage } from '../listeners/node-listeners.js';
+import type { BroadcastOptions } from '../listeners/node-listeners.js';
 import type { BeforeMessage, GapTracking } from '../preambles/preambles.js';
 import type { JoinState } from '../members/join-state.js';
 import type { SilentDeparture } from '../members/silent-departures.js';
@@ -142,7 +142,7 @@ export interface CacheInternals extends SharedInternals {
   /** See `SilentDepartures`. Returns a function that removes the listener. */
   onSilentDeparture(listener: (departure: SilentDeparture) => void): () => void;
   /** Calls the listener while this node can still send. Returns a function that removes it. */
-  onEnd(listener: (stage: EndStage) => void): () => void;
+  onEnd(listener: () => void): () => void;
   /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined;
   /** Sets what runs before each event, request, reply and message of a channel, in the async context of its sender. */

@@ -9,7 +9,7 @@ import type { GroupListener, GroupPattern } from '../routing/directory/own-group
 import type { SilentDeparture } from '../members/silent-departures.js';
 import { channelIdOf } from '../messaging/channels/channel.js';
 import type { GapListener } from '../preambles/gaps.js';
-import type { BroadcastOptions, EndStage } from '../listeners/node-listeners.js';
+import type { BroadcastOptions } from '../listeners/node-listeners.js';
 import type { BeforeMessage, GapTracking } from '../preambles/preambles.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import { NO_BYTES } from '../messaging/messages.js';
@@ -192,7 +192,7 @@ export class OwnInternals implements NodeInternals {
     return this.#parts.listeners.silentDeparture.add(listener);
   }
 
-  onEnd(listener: (stage: EndStage) => void): () => void {
+  onEnd(listener: () => void): () => void {
     return this.#parts.listeners.end.add(listener);
   }
 

@@ -159,7 +159,7 @@ export class Shutdown {
   }
 
   private announce(): void {
-    if (this.isRunning && !this.hasReached('endAnnounced')) this.parts.listeners.end.emit('announced');
+    if (this.isRunning && !this.hasReached('endAnnounced')) this.parts.listeners.end.emit();
     this.enter('endAnnounced');
     this.withdraw();
   }

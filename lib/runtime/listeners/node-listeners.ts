@@ -33,9 +33,6 @@ export type BroadcastListener = (payload: Uint8Array, meta: BroadcastMeta) => vo
  */
 export type MemberEventName = 'up' | 'suspect' | 'down' | 'left';
 
-/** `announced`: the node may be killed at any moment. `closing`: it is about to refuse all further messages. */
-export type EndStage = 'announced' | 'closing';
-
 /** The listeners of one event. Neither a listener's error nor its async context affects the node or other listeners. */
 export class ListenerList<Value, More = void> {
   /** Copy-on-write, so that dispatch can iterate safely without allocating. */
@@ -83,7 +80,8 @@ export class NodeListeners {
   /** Unlike the application's `left`, it does not wait for the member's events. */
   readonly leave = new ListenerList<MemberInfo['id']>(this.onError);
   readonly silentDeparture = new ListenerList<SilentDeparture>(this.onError);
-  readonly end = new ListenerList<EndStage>(this.onError);
+  /** The node is about to announce its end, or to refuse all further messages. */
+  readonly end = new ListenerList<void>(this.onError);
   private readonly members = new Map<string, ListenerList<MemberInfo>>();
   private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
 

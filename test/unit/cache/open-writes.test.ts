@@ -131,14 +131,24 @@ describe('an instance that has announced its end', () => {
     expect(cache.has('list')).toBe(false);
   });
 
-  it('does not warn of a method that ends in time', async () => {
-    const { cluster, writer, jobs, stop } = await start();
-    const end = gate();
-    const importing = jobs.import(end.promise);
+  it('names a method with tagsOf at once, because a kill may follow', async () => {
+    const { writer, jobs, stop } = await start();
+    void jobs.import(NEVER);
     transportInternalsOf(writer.node).announceEnd();
-    end.open();
-    await cluster.outcome(importing);
+    const warnings = [expect.stringMatching(/Jobs\.import.*GWYH_CACHE_WRITE_UNFINISHED/)];
+    expect(writer.warnings).toEqual(warnings);
     await stop();
-    expect(writer.warnings).toEqual([]);
+    expect(writer.warnings).toEqual(warnings);
   });
+});
+
+it.each([
+  [9_999, ['other']],
+  [10_000, KEYS],
+])('a write beside %i later ones that never end leaves the entries %j at a stop', async (count, kept) => {
+  const { cache, jobs, stop, held } = await start();
+  void jobs.reprice(NEVER);
+  for (let i = 0; i < count; i++) void cache.transaction(() => NEVER);
+  await stop();
+  expect(held()).toEqual(kept);
 });
