@@ -26,8 +26,8 @@ export class DialQueue {
     });
   }
 
+  /** A retry takes any free place, because dials to crashed members can hold the queue up for seconds. */
   dial(id: NodeId, now: number): void {
-    if (this.waiting.has(id)) return;
     if (this.start(id, now) === 'full' && this.members.isLive(id)) this.waiting.add(id);
   }
 

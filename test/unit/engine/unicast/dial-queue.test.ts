@@ -49,3 +49,15 @@ it('does not dial a member that has left while it was queued', () => {
   report('left', MAX_PENDING + 1, ...numbers(1, RESERVED_DIALS + 1));
   expect(takeDialled()).toEqual([MAX_PENDING + 2]);
 });
+
+it('gives free places to the retries of queued dials, while silent members hold most of the others', () => {
+  report('down', ...numbers(1, RESERVED_DIALS));
+  expect(takeDialled()).toEqual([]);
+  const queued = numbers(MAX_PENDING + 1, WAITING);
+  const retried = [];
+  for (let now = 50; now <= 500; now += 50) {
+    engine.timeout(now, 0);
+    retried.push(...takeDialled().filter(number => queued.includes(number)));
+  }
+  expect(new Set(retried)).toEqual(new Set(queued));
+});
