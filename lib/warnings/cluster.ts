@@ -27,6 +27,12 @@ export const CLUSTER_WARNINGS: Entries<'CLUSTER'> = {
       'from `peers`. If the address leads back to this instance through NAT, set `advertise`.',
     see: 'options.md#ports',
   },
+  GWYH_CLUSTER_TOO_LARGE: {
+    cause: 'The cluster has more than 10,000 instances. Beyond that, an instance may forget members and their losses.',
+    remedy:
+      'Split it into clusters with different `cluster` names. If it is this large only during a deploy, mute this warning.',
+    see: '../operations/production.md#cluster-size',
+  },
   GWYH_CLUSTER_KEY_MISMATCH: {
     cause:
       'Datagrams keep arriving that none of the configured keys can authenticate. The sender has a different key ' +
