@@ -53,7 +53,8 @@ export class MemberDelays {
   }
 
   private retract(id: NodeId, hasEnded: boolean, now: number): void {
+    const wasLast = now < this.anyUntil && this.get(id)?.until === this.anyUntil;
     put(this.announcements, id, { ms: 0, until: now, hasEnded }, MAX_CLUSTER_SIZE);
-    this.anyUntil = Math.max(...Array.from(this.announcements.values(), ({ until }) => until));
+    if (wasLast) this.anyUntil = Math.max(...Array.from(this.announcements.values(), ({ until }) => until));
   }
 }

@@ -1,4 +1,4 @@
-import { type NodeId, type PathState, put, UNREACHABLE_MS } from '../../engine/index.js';
+import { MAX_CLUSTER_SIZE, type NodeId, type PathState, put, UNREACHABLE_MS } from '../../engine/index.js';
 
 /** The share of a repeat that each idempotent request earns. A cancelled run still costs its replica the whole work. */
 const REPEATS_PER_REQUEST = 0.02;
@@ -13,7 +13,6 @@ const FADING_FACTOR = 4;
 const MAX_PAUSE_MS = 2_000;
 const PAUSE_PROOF_MS = 3_000;
 
-const MAX_MEMBERS = 1_024;
 const MAX_ROUTES = 1_024;
 
 interface Silences {
@@ -47,7 +46,8 @@ export class RetryBudget {
 
   pathChanged(id: NodeId, state: PathState, now: number): void {
     const silences =
-      this.silences.get(id) ?? put(this.silences, id, { since: undefined, forgottenAt: 0, harmlessAt: 0 }, MAX_MEMBERS);
+      this.silences.get(id) ??
+      put(this.silences, id, { since: undefined, forgottenAt: 0, harmlessAt: 0 }, MAX_CLUSTER_SIZE);
     silences.since ??= now;
     if (state !== 'responsive') return;
     const patienceMs = Math.min(UNREACHABLE_MS, PATIENCE_FACTOR * (now - silences.since));

@@ -138,7 +138,7 @@ export class DirectReceiver implements SourceHost {
     const sources = [...(this.sources.get(origin)?.values() ?? [])];
     if (sources.length === 0 || sources.some(source => this.watched.has(source))) return;
     const ends = sources.map(({ inbox }) => [inbox.lane, Math.max(inbox.received, inbox.expected)] as const);
-    put(this.released, origin, ends, MAX_DEPARTED);
+    put(this.released, origin, ends, Math.max(MAX_DEPARTED, this.parts.engine.peakMemberCount));
     this.sources.delete(origin);
   }
 
@@ -177,7 +177,7 @@ export class DirectReceiver implements SourceHost {
   private sourceOf(origin: NodeId, lane: string): Source {
     let lanes = this.sources.get(origin);
     if (lanes === undefined) {
-      if (this.sources.size >= this.parts.engine.members.length + MAX_DEPARTED) this.forgetOldest();
+      if (this.sources.size >= this.parts.engine.peakMemberCount + MAX_DEPARTED) this.forgetOldest();
       lanes = put(this.sources, origin, new Map());
       for (const [name, sequence] of this.released.get(origin) ?? [])
         put(lanes, name, new Source(origin, name, this)).inbox.restore(sequence);

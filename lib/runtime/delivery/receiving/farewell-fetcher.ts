@@ -1,4 +1,11 @@
-import { type MemberEvent, type NodeId, put, Timer, type UnicastEvent } from '../../../engine/index.js';
+import {
+  MAX_CLUSTER_SIZE,
+  type MemberEvent,
+  type NodeId,
+  put,
+  Timer,
+  type UnicastEvent,
+} from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { decodePreamble } from '../../preambles/preamble-codec.js';
 import { Kind } from '../../messaging/messages.js';
@@ -17,7 +24,6 @@ const ROUNDS = 2;
 const STALL_MS = 1_000;
 
 const MAX_FETCHES = 256;
-const MAX_LEAVERS = 1_024;
 
 interface Fetch {
   /** Those in which this node may lack events. */
@@ -71,7 +77,7 @@ export class FarewellFetcher {
       if (now - at < UNNOTICED_MS) break;
       this.metAt.delete(each);
     }
-    if (type === 'left') put(this.leavers, id, true, MAX_LEAVERS);
+    if (type === 'left') put(this.leavers, id, true, MAX_CLUSTER_SIZE);
     // Until the member list is complete, this node's own join is the more recent news.
     if (type !== 'up' || !this.parts.join.wasListConfirmed(now)) return;
     this.metAt.delete(id);

@@ -435,6 +435,7 @@ function createEngine(lab) {
     get members() {
       return [...lab.members.values()].filter(({ state }) => state === 'up' || state === 'suspect');
     },
+    peakMemberCount: 0,
     get hasLink() {
       return this.links.length > 0;
     },

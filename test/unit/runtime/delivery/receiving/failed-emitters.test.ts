@@ -64,9 +64,11 @@ describe('other listeners', () => {
   });
 
   it.each([
-    [0, [2, 3]],
-    [1, []],
-  ])('after 256 more failures of members with %i events still get %j', (count, kept) => {
+    [0, 256, [2, 3]],
+    [1, 256, []],
+    [1, 257, [2, 3]],
+  ])('after 256 more failures of members with %i events, among %i, still get %j', (count, size, kept) => {
+    lab.engine.peakMemberCount = size;
     emitter.become('down');
     times(256, () => {
       const member = lab.add({ names: null });
