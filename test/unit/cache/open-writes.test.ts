@@ -5,7 +5,6 @@ import { GwyhCache, GwyhCacheModule, GwyhInvalidates } from '../../../lib/cache/
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { transportInternalsOf } from '../../../lib/runtime/internal.js';
 import { createAppCluster, on, startApp } from '../../simulation/delivery/applications.js';
-import { gate } from '../../support/nodes/cache-cluster.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 @Injectable()

@@ -1,8 +1,10 @@
+import type { ScaleResult } from '../../bench/scale/result.js';
 import type { Figures, ShopResult } from '../../bench/shop/result.js';
 import { SHOP_TITLES } from '../../bench/shop/shop-table.js';
 import { CONTENDERS, REPLICAS, WRITE_PERCENT } from '../../bench/shop/workload.js';
 import type { SavedRuns } from '../saved-runs.js';
 import { markdownTable, paragraphs, roughMedianText } from '../text.js';
+import { scaleHeadline } from './scale.js';
 import { runsByNode } from './shop.js';
 
 const MEASURES: Record<string, (figures: Figures) => number> = {
@@ -22,6 +24,7 @@ export function headline(saved: SavedRuns): string {
     return runs.length === 0 ? [] : [[SHOP_TITLES[contender], ...cells]];
   });
   return paragraphs([
+    ...scaleHeadline(saved.read<ScaleResult>('scale')),
     `HTTP requests to a shop with ${REPLICAS} replicas and PostgreSQL, with ${WRITE_PERCENT} % writes, on ${newest.node}:`,
     markdownTable(['Cache', ...Object.keys(MEASURES)], rows),
   ]);

@@ -8,8 +8,6 @@ import {
   invalidationCells,
   NEST_HIT_HEAD,
   nestHitCells,
-  SIZE_HEAD,
-  sizeCells,
 } from '../../bench/invalidation/invalidation-table.js';
 import { HIT_ROUNDS } from '../../bench/invalidation/measure-hits.js';
 import type { InvalidationResult } from '../../bench/invalidation/result.js';
@@ -56,20 +54,6 @@ turns, and a run gives the median of ${HIT_ROUNDS} rounds.`,
       markdownTable(HIT_HEAD, hitCells(results)),
       `The same reads in a Nest application, as elapsed time. cache-manager is \`get()\` of \`CacheModule\`, and Redis is on loopback.`,
       markdownTable(NEST_HIT_HEAD, nestHitCells(results)),
-    ];
-  },
-};
-
-export const sizes: Section<InvalidationResult> = {
-  name: 'invalidation',
-  title: 'A large cache',
-  shows: result => result.sizes?.[0] !== undefined,
-  countRuns: results => results.flatMap(result => result.sizes![0]!.runs).length,
-  body(results) {
-    return [
-      `The table has the elapsed time of awaited calls on a lone instance, with keys from all over a full \`GwyhCache\`. At the end,
-all entries expire at once, and the pause is the event loop's longest delay while they are released.`,
-      markdownTable(SIZE_HEAD, sizeCells(results)),
     ];
   },
 };

@@ -2,13 +2,13 @@ import { provenance, type SavedRun, type SavedRuns } from '../saved-runs.js';
 import { distinct, paragraphs } from '../text.js';
 import { requestFaults } from './faults.js';
 import { fleet } from './fleet.js';
-import { hits, invalidation, sizes } from './invalidation.js';
+import { hits, invalidation } from './invalidation.js';
 import { overload } from './overload.js';
 import { scale } from './scale.js';
 import type { Section } from './section.js';
 import { shop } from './shop.js';
 
-const SECTIONS: readonly Section<unknown>[] = [shop, fleet, scale, invalidation, hits, sizes, requestFaults, overload];
+const SECTIONS: readonly Section<unknown>[] = [shop, fleet, scale, invalidation, hits, requestFaults, overload];
 
 const INTRODUCTION = `# Benchmarks
 

@@ -1,5 +1,5 @@
-import { type ScaleResult, simulatedTable, socketsTable } from '../../bench/scale/result.js';
-import { markdownTable, numberText } from '../text.js';
+import { type Changes, type ScaleResult, simulatedTable, socketsTable } from '../../bench/scale/result.js';
+import { markdownTable, numberText, roughMedianText } from '../text.js';
 import type { Section } from './section.js';
 
 /** The parts may be saved in separate lines. */
@@ -32,3 +32,13 @@ After the crash, they were idle again within ${numberText(Math.ceil(sockets.reco
     ];
   },
 };
+
+/** The README's sentence about the largest simulated cluster. */
+export function scaleHeadline(results: readonly ScaleResult[]): string[] {
+  const largest = merge(results).sizes.at(-1);
+  if (largest === undefined) return [];
+  const median = (name: keyof Changes): string => roughMedianText(largest.runs.map(run => run[name]));
+  return [
+    `In a simulated cluster of ${numberText(largest.size)}, an instance needs ${median('heapMb')} MB of heap, and ${median('joinMs')} ms of CPU when another one joins.`,
+  ];
+}
