@@ -69,7 +69,7 @@ it('events run in short batches while their burst is arriving', async () => {
     }
     isInBatch = true;
     sizes[sizes.length - 1]++;
-    if (++handled <= 250) compute(4);
+    if (++handled <= 250) compute(7);
   };
   await start(server => server.addHandler('index', index, true));
   const client = await start();
@@ -78,6 +78,30 @@ it('events run in short batches while their burst is arriving', async () => {
   for (const _ of upTo(3_000)) client.emit('index', 'x'.repeat(1_000));
   await until(() => handled === 3_000);
   expect(sizes.filter(size => size <= 5).length).toBeGreaterThan(12);
+});
+
+it('handlers that are behind a feed of large events still share their writes', async () => {
+  const seen = { handled: 0, writes: 0, isCorked: false };
+  const save = () => {
+    seen.handled++;
+    if (seen.isCorked) return;
+    seen.isCorked = true;
+    seen.writes++;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+    process.nextTick(() => (seen.isCorked = false));
+  };
+  await start(server => server.addHandler('row', save, true));
+  const client = await start();
+  await cluster.ready();
+  await pause(100);
+  for (const _ of upTo(400)) client.emit('row', 0);
+  // The feed goes on while the listener is behind.
+  for (const _ of upTo(40)) {
+    client.emit('row', 'x'.repeat(40_000));
+    await pause(1);
+  }
+  await until(() => seen.handled === 440);
+  expect(seen.writes).toBeLessThan(75);
 });
 
 it('a reply follows the events that its handler has emitted', async () => {

@@ -102,7 +102,8 @@ export class TimeSlice {
   /** Call right before a handler. */
   beforeHandler(cost: HandlerCost, isInputUrgent = false): void {
     if (this.batch.length === 0) {
-      const batchMs = isInputUrgent || this.expectsBurst ? SHORT_BATCH_MS : BATCH_MS;
+      // The socket is read only once in a slice, so a burst gains nothing from batches that are shorter than that.
+      const batchMs = isInputUrgent ? SHORT_BATCH_MS : this.expectsBurst ? SLICE_MS : BATCH_MS;
       this.batchStartedAt = this.clock.now();
       const isAfterPause = this.batchStartedAt - this.activeAt >= PAUSE_MS;
       this.batchLimitMs = this.expectedMs + (isAfterPause ? 0 : batchMs);
