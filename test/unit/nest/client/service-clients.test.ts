@@ -1,7 +1,7 @@
-import { Inject, Module } from '@nestjs/common';
+import { Inject, Logger, Module } from '@nestjs/common';
 import { MessagePattern, RpcException } from '@nestjs/microservices';
 import { lastValueFrom, toArray } from 'rxjs';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   GwyhClientProxy,
   GwyhClientsModule,
@@ -10,10 +10,17 @@ import {
   GwyhRecord,
   GwyhServer,
   OnGwyhUndelivered,
-} from '../../../lib/index.js';
-import { handler, moduleOf, startCluster } from '../../unit/nest/applications.js';
-import { numbers } from '../groups/servers.js';
-import { createAppCluster, on, outcomeOf, separate, settle, startApp } from './applications.js';
+} from '../../../../lib/index.js';
+import { handler, moduleOf, startCluster } from '../applications.js';
+import { numbers } from '../../../simulation/groups/servers.js';
+import {
+  createAppCluster,
+  on,
+  outcomeOf,
+  separate,
+  settle,
+  startApp,
+} from '../../../simulation/delivery/applications.js';
 
 const GROUP = { queue: 'workers' };
 const KINDS = [GROUP, { queue: false }];
@@ -276,6 +283,8 @@ describe('attempts', () => {
   });
 
   it("are awaited by a test cluster's settle()", async () => {
+    const nestErrors = vi.spyOn(Logger.prototype, 'error').mockReturnValue();
+    onTestFinished(() => nestErrors.mockRestore());
     const imports = [GwyhModule.forRoot({ logger: { log() {}, warn() {}, error() {} } })];
     const controllers = [
       on('a', { ...GROUP, attempts: 7 }, (data, context) =>

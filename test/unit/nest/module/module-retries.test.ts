@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createAppCluster, on, startApp } from '../delivery/applications.js';
+import { createAppCluster, on, startApp } from '../../../simulation/delivery/applications.js';
 
 /** Emits one event to a handler that always throws. Returns the pauses between its runs, and the warnings. */
 async function runFailing(options, extras) {
