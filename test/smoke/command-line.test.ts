@@ -158,6 +158,34 @@ describe('services', () => {
     expect(tableWith('LAST ERROR', stdout)[0]).toMatchObject({ REPLICA: '10.0.0.3', 'LAST ERROR': 'Error: Declined.' });
   });
 
+  it('names the events that are lost, unhandled or waiting, and why', async () => {
+    const { cluster, run, shops } = await startShop();
+    const { network } = cluster;
+    const { client } = shops[0];
+    for (let i = 0; i < 40; i++) {
+      network.schedule(network.now() + 250 * i, () => {
+        for (const pattern of ['refund', 'misspelt']) client.emit(pattern, i);
+        for (const service of ['billing', 'mailer']) client.forService(service).emit('welcome', i);
+      });
+    }
+    const { stdout } = await run('services --window 3s');
+    const problems = tableWith('HEALTHY', stdout).map(row => [row.SERVICE, row.PROBLEMS.split(', ').sort()]);
+    expect(Object.fromEntries(problems)).toEqual({
+      billing: ['1 failing', '100 % errors', 'failing handler for refund'],
+      shop: [
+        'absent service mailer for welcome',
+        'loses refund (failed)',
+        'no handler for misspelt',
+        'no handler for welcome in billing',
+      ],
+    });
+    const rows = tableWith('GIVEN UP', stdout);
+    const some = expect.stringMatching(/^[1-9]/);
+    expect(rows.find(row => row.EVENT === 'misspelt')).toMatchObject({ UNHANDLED: some, OLDEST: '-', 'GIVEN UP': '0' });
+    expect(rows.find(row => row.EVENT === 'refund')['GIVEN UP']).toMatch(/^\d+ failed$/);
+    expect(rows.find(row => row['TO SERVICE'] === 'mailer')).toMatchObject({ WAITING: some, OLDEST: some });
+  });
+
   it('counts a replica that falls silent during the window as unhealthy', async () => {
     const { cluster, run, shops } = await startShop();
     cluster.network.schedule(cluster.network.now() + 2_000, () => shops[1].stall());

@@ -11,7 +11,7 @@ import {
   OUTAGE_RATIO,
   OVERFLOW_SAMPLE,
 } from '../../../../lib/engine/congestion/congestion-controller.js';
-import { TRIMMED_RATIO } from '../../../../lib/engine/congestion/rate-probe.js';
+import { MIN_PROBED_RATE, TRIMMED_RATIO } from '../../../../lib/engine/congestion/rate-probe.js';
 import { EMPTY_QUEUE_MS, QUEUE_MS, type Round } from '../../../../lib/engine/congestion/round.js';
 
 const QUIET: Round = {
@@ -357,6 +357,17 @@ describe('a round that loses nearly everything', () => {
     expect(control.mode).toBe('drain');
     expect(control.rate).toBeLessThan(10);
   });
+});
+
+it('after loss without a queue, only a rate that is high enough for a probe grows with caution', () => {
+  const [low, high] = [MIN_PROBED_RATE / 2, MIN_PROBED_RATE].map(rate => {
+    steady();
+    Object.assign(control, { rate, dropsEarly: true });
+    rounds(1);
+    return control.rate / rate;
+  });
+  expect(low).toBeGreaterThan(1.05);
+  expect(high).toBeCloseTo(1.01, 3);
 });
 
 describe('no report', () => {
