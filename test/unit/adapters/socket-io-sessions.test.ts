@@ -42,3 +42,19 @@ it('a server that has closed asks no member that joins later', async () => {
   await cluster.converge();
   expect(findMembers).not.toHaveBeenCalled();
 });
+
+it('a client is not recovered if its server lacks an event that the next one has evicted', async () => {
+  const { cluster, network, servers, connect } = await startRecoveryLab(2, { adapter: { maxRecoveryBytes: 20_000 } });
+  const [first, second] = servers;
+  const client = await connect(new Client(), first);
+  second.io.emit('news', 'heard');
+  await cluster.pass(100);
+  client.disconnect();
+  // The first server never gets the next events, and hands its sessions over without them.
+  network.block(second.endpoint, first.endpoint);
+  second.io.emit('news', 'missed');
+  for (let i = 0; i < 30; i++) second.io.to('elsewhere').emit('news', 'x'.repeat(1_000));
+  await cluster.outcome(first.close());
+  expect(await connect(client, second)).toMatchObject({ recovered: false, news: ['heard'] });
+  expect(second.io.sockets.adapter.recoveryStats().missingEvents).toBe(1);
+});

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { startCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster } from '../../../support/engine/virtual-cluster.js';
 
 it('spreads the rekeying of nodes that start together', () => {
   const cluster = startCluster(16, { seed: 1, checkEvery: 0 });
