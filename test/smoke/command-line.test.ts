@@ -3,6 +3,7 @@ import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhServer } from '../../lib/index.js';
+import { startServer } from '../simulation/groups/servers.js';
 import { pressCtrlC, runCommand } from '../support/nodes/command-line.js';
 import { KEYS, NodeCluster } from '../support/nodes/node-cluster.js';
 
@@ -184,6 +185,25 @@ describe('services', () => {
     expect(rows.find(row => row.EVENT === 'misspelt')).toMatchObject({ UNHANDLED: some, OLDEST: '-', 'GIVEN UP': '0' });
     expect(rows.find(row => row.EVENT === 'refund')['GIVEN UP']).toMatch(/^\d+ failed$/);
     expect(rows.find(row => row['TO SERVICE'] === 'mailer')).toMatchObject({ WAITING: some, OLDEST: some });
+  });
+
+  it.each([
+    [1_000, false],
+    [16_000, true],
+  ])('after %i ms of a growing backlog, blames too few workers: %s', async (ms, isBlamed) => {
+    const { cluster, run, shops } = await startShop();
+    await startServer(cluster, [['print', 'printers', () => cluster.sleep(900), { concurrency: 1 }]], {
+      service: 'printer',
+    });
+    await cluster.converge();
+    const { network } = cluster;
+    for (let at = 0; at < ms + 4_000; at += 500)
+      network.schedule(network.now() + at, () => shops[0].client.emit('print', at));
+    for (let i = 0; i < 5; i++) shops[0].client.emit('print', i);
+    await cluster.pass(ms + 2_000, 100);
+    const { stdout } = await run('services --window 1s');
+    const { PROBLEMS } = tableWith('HEALTHY', stdout).find(row => row.SERVICE === 'printer');
+    expect(PROBLEMS.includes('too few workers for print')).toBe(isBlamed);
   });
 
   it('counts a replica that falls silent during the window as unhealthy', async () => {

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
   AntiEntropy,
+  BEHIND_MS,
   SYNC_PAUSE_MS,
   PAGE_TIMEOUT_MS,
   PAGE_TRIES,
@@ -187,4 +188,20 @@ describe('the next sync', () => {
     }
     expect(requests.length).toBeLessThan(60);
   });
+});
+
+it.each([
+  [BEHIND_MS, 0],
+  [BEHIND_MS + 1, 1],
+])('a table that this node has replaced %i ms ago starts %i syncs', (ms, syncs) => {
+  exchange.digestReplaced(2, 0);
+  exchange.digestReceived(peer, 2, 0, ms);
+  expect(requests).toHaveLength(syncs);
+});
+
+it('a peer with another table is in sync only after its last page', () => {
+  exchange.digestReceived(peer, 2, 0, 0);
+  expect(exchange.isInSync(peer)).toBe(false);
+  exchange.onPage(peer, undefined, 10);
+  expect(exchange.isInSync(peer)).toBe(true);
 });

@@ -307,6 +307,22 @@ describe('a peer that was idle for long', () => {
 });
 
 describe('fallback feeds', () => {
+  it('are never observers', () => {
+    startFeeds(5);
+    const numbers = Array.from({ length: 12 }, (_, i) => i + 1);
+    const peers = numbers.map(number => lab.meet(number));
+    lab.know(0, ...numbers);
+    lab.settle(100);
+    const chosen = lab.feedNumbers();
+    for (const peer of peers) {
+      if (peer.roles.isFeed) Object.assign(peer.heartbeat, { isAnswered: false, pings: 9, firstPingAt: 100 });
+      else Object.defineProperty(peer, 'isObserver', { value: true });
+    }
+    feeds.peersChanged(200);
+    lab.advanceTo(200);
+    expect(lab.feedNumbers()).toEqual(chosen);
+  });
+
   it('replace unresponsive feeds without evicting each other, until those respond again', () => {
     startFeeds(5);
     const numbers = Array.from({ length: 12 }, (_, i) => i + 1);

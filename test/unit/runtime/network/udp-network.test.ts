@@ -155,3 +155,14 @@ describe('the context of a request that calls the network', () => {
     },
   );
 });
+
+it('an error event of a plain socket is reported, and does not crash the process', async () => {
+  const spy = vi.spyOn(Socket.prototype, 'bind');
+  onTestFinished(() => spy.mockRestore());
+  const socket = await udpNetwork.bind(LOCAL, () => {}, 0, false);
+  onTestFinished(() => socket.close());
+  const errors = [];
+  socket.onError(code => errors.push(code));
+  spy.mock.contexts.at(-1).emit('error', Object.assign(new Error('recvmsg'), { code: 'ENOBUFS' }));
+  expect(errors).toEqual(['ENOBUFS']);
+});

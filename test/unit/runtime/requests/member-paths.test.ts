@@ -22,6 +22,18 @@ it('drain() waits until a caller knows of it, so that its request under way is r
   expect([call.end, servers[0].runs]).toEqual(['GwyhBusyError', 1]);
 });
 
+it("a silent caller's late requests do not prolong drain()", async () => {
+  const { cluster, network, caller, servers, send } = await startLab(1);
+  send();
+  await cluster.pass(100);
+  // The caller never hears of the drain, so it goes on sending.
+  network.conditions = (_from, to) => ({ latencyMs: to.address === caller.endpoint.address ? 5_000 : 1 });
+  const startedAt = network.now();
+  for (const ms of [300, 600, 900]) network.schedule(startedAt + ms, () => void send());
+  await cluster.outcome(servers[0].node.drain());
+  expect(network.now() - startedAt).toBeLessThan(1_200);
+});
+
 it('large messages get larger datagrams on a path that carries them', async () => {
   const { cluster, network, send } = await startLab([{ maxDatagramBytes: 8_900 }], { maxDatagramBytes: 8_900 });
   let largest = 0;

@@ -29,3 +29,11 @@ it('retries a call at the first poll after the phase has changed', () => {
 it('retries a call if the phase changed between its check and add()', () => {
   expect(proceedsAt(5)).toBe(35);
 });
+
+it('retries no call while the phase stays the same', () => {
+  const network = new VirtualNetwork();
+  let retries = 0;
+  new WaitList(new Scheduler(network), () => 'joining').add('all', { retry: () => (retries++, Infinity) }, Infinity, 0);
+  network.advance(1_000);
+  expect(retries).toBe(0);
+});

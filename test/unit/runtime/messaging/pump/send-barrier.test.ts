@@ -73,3 +73,10 @@ it.each([
 it('a message has left when its backpressure ends', async () => {
   expect(await emit('event', Promise.resolve())).toBe(true);
 });
+
+it("a lone event does not count towards a later turn's burst", async () => {
+  await emit('event');
+  await nextTurn();
+  const haveLeft = await Promise.all(Array.from({ length: BURST_EVENTS }, () => emit('event')));
+  expect(haveLeft).toEqual(Array(BURST_EVENTS).fill(true));
+});
