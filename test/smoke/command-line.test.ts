@@ -3,6 +3,7 @@ import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhServer } from '../../lib/index.js';
+import { startServer } from '../simulation/groups/servers.js';
 import { pressCtrlC, runCommand } from '../support/nodes/command-line.js';
 import { KEYS, NodeCluster } from '../support/nodes/node-cluster.js';
 
@@ -156,6 +157,53 @@ describe('services', () => {
       ),
     );
     expect(tableWith('LAST ERROR', stdout)[0]).toMatchObject({ REPLICA: '10.0.0.3', 'LAST ERROR': 'Error: Declined.' });
+  });
+
+  it('names the events that are lost, unhandled or waiting, and why', async () => {
+    const { cluster, run, shops } = await startShop();
+    const { network } = cluster;
+    const { client } = shops[0];
+    for (let i = 0; i < 40; i++) {
+      network.schedule(network.now() + 250 * i, () => {
+        for (const pattern of ['refund', 'misspelt']) client.emit(pattern, i);
+        for (const service of ['billing', 'mailer']) client.forService(service).emit('welcome', i);
+      });
+    }
+    const { stdout } = await run('services --window 3s');
+    const problems = tableWith('HEALTHY', stdout).map(row => [row.SERVICE, row.PROBLEMS.split(', ').sort()]);
+    expect(Object.fromEntries(problems)).toEqual({
+      billing: ['1 failing', '100 % errors', 'failing handler for refund'],
+      shop: [
+        'absent service mailer for welcome',
+        'loses refund (failed)',
+        'no handler for misspelt',
+        'no handler for welcome in billing',
+      ],
+    });
+    const rows = tableWith('GIVEN UP', stdout);
+    const some = expect.stringMatching(/^[1-9]/);
+    expect(rows.find(row => row.EVENT === 'misspelt')).toMatchObject({ UNHANDLED: some, OLDEST: '-', 'GIVEN UP': '0' });
+    expect(rows.find(row => row.EVENT === 'refund')['GIVEN UP']).toMatch(/^\d+ failed$/);
+    expect(rows.find(row => row['TO SERVICE'] === 'mailer')).toMatchObject({ WAITING: some, OLDEST: some });
+  });
+
+  it.each([
+    [1_000, false],
+    [16_000, true],
+  ])('after %i ms of a growing backlog, blames too few workers: %s', async (ms, isBlamed) => {
+    const { cluster, run, shops } = await startShop();
+    await startServer(cluster, [['print', 'printers', () => cluster.sleep(900), { concurrency: 1 }]], {
+      service: 'printer',
+    });
+    await cluster.converge();
+    const { network } = cluster;
+    for (let at = 0; at < ms + 4_000; at += 500)
+      network.schedule(network.now() + at, () => shops[0].client.emit('print', at));
+    for (let i = 0; i < 5; i++) shops[0].client.emit('print', i);
+    await cluster.pass(ms + 2_000, 100);
+    const { stdout } = await run('services --window 1s');
+    const { PROBLEMS } = tableWith('HEALTHY', stdout).find(row => row.SERVICE === 'printer');
+    expect(PROBLEMS.includes('too few workers for print')).toBe(isBlamed);
   });
 
   it('counts a replica that falls silent during the window as unhealthy', async () => {
