@@ -149,6 +149,8 @@ const countNextSlice = () => {
 
 it.each([
   { bytes: 40_000, behindMs: 300, batch: 3 },
+  { bytes: 40_000, behindMs: 2_800, batch: 3 },
+  { bytes: 40_000, behindMs: 3_000, batch: 10 },
   { bytes: 30_000, behindMs: 300, batch: 10 },
   { bytes: 40_000, behindMs: 0, batch: 10 },
 ])('a slice is short only after a sender that is behind has added many bytes: %j', ({ bytes, behindMs, batch }) => {
