@@ -44,9 +44,13 @@ describe('a process that exits', { timeout: 60_000 }, () => {
     expect(await run(script)).toEqual([expect.stringContaining('node.close()')]);
   });
 
-  it.each([true, false])('prints nothing if its invalidation has left, with offload: %s', async offload => {
-    expect(await run(`${JOINED} await cache.invalidate('a')`, offload)).toEqual([]);
-  });
+  it.each([true, false])(
+    'names only the missing close() if its invalidation has left, with offload: %s',
+    async offload => {
+      const lines = await run(`${JOINED} await cache.invalidate('a')`, offload);
+      expect(lines).toEqual([expect.stringContaining('GWYH_SHUTDOWN_SKIPPED')]);
+    },
+  );
 
   it.each([
     ['has sent nothing', STARTED],
