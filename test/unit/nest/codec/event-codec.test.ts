@@ -313,7 +313,7 @@ describe('data that cannot be sent', () => {
         throw new Error('lazy field not loaded');
       },
     };
-    expect(emitError(broken)).toContain('lazy field not loaded');
+    expect(emitError(broken)).toBe('Cannot emit "cache.invalidate": lazy field not loaded');
   });
 
   it('leaves the codec usable', () => {

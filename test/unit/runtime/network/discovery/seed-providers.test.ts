@@ -130,6 +130,11 @@ describe('an srv: name', () => {
     expect(lists).toEqual([['10.0.0.2:5']]);
   });
 
+  it('warns if the records say that the service is not available', async () => {
+    const { warn } = await start('srv:test', { resolveSrv: async () => [{ name: '.', port: 0, priority: 0 }] });
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('no SRV record has a target and a port'));
+  });
+
   it('warns on a network without SRV records, and leaves the other seeds working', async () => {
     const { lists, warn } = await start('srv:test,10.0.0.2:2');
     expect(lists).toEqual([['10.0.0.2:2']]);
