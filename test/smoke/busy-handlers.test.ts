@@ -12,6 +12,12 @@ async function startPair(setUp, options?) {
   return { cluster, start, worker, api };
 }
 
+/** A server that has only drained would warn when the test process exits. */
+async function finishStop(cluster, { server }) {
+  await cluster.pass(20_000, 100);
+  await cluster.outcome(server.close());
+}
+
 const keyed = id => new GwyhRecordBuilder(id).setKey('one').build();
 
 const WAYS = {
@@ -204,6 +210,7 @@ it.each(['events', 'one-way messages'])('a backlog of %s is finished before the 
   await cluster.pass(100);
   await cluster.outcome(worker.server.drain());
   expect(worker.started).toEqual(upTo(50));
+  await finishStop(cluster, worker);
 });
 
 it('a backlog of events is finished if the node is closed before its server', async () => {
@@ -233,6 +240,7 @@ it('a stop does not wait for a backlog that concurrency holds back too', async (
   await cluster.pass(100);
   await cluster.outcome(worker.server.drain());
   expect(worker.started.length).toBeLessThan(10);
+  await finishStop(cluster, worker);
 });
 
 it("a stop waits for a handler without a limit, although its events are behind a limited one's", async () => {
@@ -244,6 +252,7 @@ it("a stop waits for a handler without a limit, although its events are behind a
   await cluster.pass(100);
   await cluster.outcome(worker.server.drain());
   expect(worker.started).toEqual(upTo(50));
+  await finishStop(cluster, worker);
 });
 
 it('a stop waits for a backlog that stays below its concurrency', async () => {
@@ -258,6 +267,7 @@ it('a stop waits for a backlog that stays below its concurrency', async () => {
   await cluster.pass(100);
   await cluster.outcome(worker.server.drain());
   expect(worker.started).toEqual(upTo(50));
+  await finishStop(cluster, worker);
 });
 
 it.each(['events', 'broadcasts', 'messages of a channel', 'one-way messages'])(
