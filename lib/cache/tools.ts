@@ -2,6 +2,7 @@
 export type { CacheName } from './base/cache-name.js';
 export { CHECK_RESULTS, CheckCounts, type PrefixChecks } from './base/check-counts.js';
 export { CACHE_NAMESPACE } from './base/invalidation.js';
+export { meansNoCache } from './bus/confirmation.js';
 export type { FoundEntry } from './bus/lookup.js';
 export { type FindReply, RemoteCaches } from './bus/tool-requests.js';
 export { watchInvalidations } from './bus/watch.js';

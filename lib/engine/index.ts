@@ -11,7 +11,7 @@ export {
   MAX_CLUSTER_SIZE,
   NETWORK_DATAGRAM_BYTES,
 } from './base/limits.js';
-export { isLive, type Member, type MemberRecord } from './base/member.js';
+export { isLive, type Member, type MemberRecord, mix } from './base/member.js';
 export {
   announcesInterest,
   isObserverId,

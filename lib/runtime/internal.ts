@@ -121,8 +121,9 @@ export { clearTimeout, setImmediate, setTimeout, wallClock } from './network/sys
 export { udpNetwork } from './network/udp-network.js';
 
 // Small helpers
-export { formatEndpoint, isWrittenAs } from '../engine/index.js';
+export { countLeading, formatEndpoint, isWrittenAs } from '../engine/index.js';
 export { identityOf } from './base/identity.js';
 export { isPromise } from './base/is-promise.js';
+export { hasMembers, ownValue } from './base/inspection.js';
 export { isSequence } from './base/is-sequence.js';
 export { LookupCache } from './base/lookup-cache.js';

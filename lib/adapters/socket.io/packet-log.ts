@@ -1,5 +1,6 @@
 import type { Room } from 'socket.io-adapter';
 import type { GwyhNode } from '../../index.js';
+import { countLeading } from '../../runtime/internal.js';
 import { type LastOperation, type MemberId, originOf } from './messages.js';
 import { type Entry, PacketIndex } from './packet-index.js';
 import { countBelow } from './position-set.js';
@@ -209,13 +210,7 @@ export class PacketLog extends PacketIndex {
 
 /** The first position that passes a test which all later ones pass too, or Infinity. */
 function findFirst(positions: readonly number[], test: (position: number) => boolean): number {
-  let low = 0;
-  for (let high = positions.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (test(positions[middle]!)) high = middle;
-    else low = middle + 1;
-  }
-  return positions[low] ?? Infinity;
+  return positions[countLeading(positions, position => !test(position))] ?? Infinity;
 }
 
 /** The estimated memory of an entry. */

@@ -1,5 +1,5 @@
 import { type Log, LogThrottle } from '../../runtime/internal.js';
-import { describeDifference, findDifference } from '../base/difference.js';
+import { describeDifference, findDifference, isObject } from '../base/difference.js';
 import { quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 
@@ -109,8 +109,4 @@ function firstPartsOf(object: object): Map<string | number, unknown> {
     }
   }
   return parts;
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
 }

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
-import { cacheInternalsOf, KEYV_STORE } from '../../runtime/internal.js';
+import { cacheInternalsOf, KEYV_STORE, ownValue } from '../../runtime/internal.js';
 import {
   DEFAULT_CRASH_TTL_MS,
   type GwyhKeyvStoreOptions,
@@ -277,16 +277,6 @@ function isWrapperOf(candidate: unknown, store: GwyhKeyvStore): boolean {
 
 function storesOf(provider: unknown): unknown[] {
   return [ownValue(provider, 'stores')].flat();
-}
-
-/** Runs no getter of an unrelated provider. */
-function ownValue(object: unknown, name: string): unknown {
-  try {
-    return Object.getOwnPropertyDescriptor(object ?? {}, name)?.value;
-  } catch {
-    // A proxy of a per-request object may refuse inspection.
-    return undefined;
-  }
 }
 
 function isProxyOf(candidate: unknown, { opts }: GwyhKeyvStore): boolean {

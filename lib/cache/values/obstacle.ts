@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import type { Class } from '../base/cache-options.js';
-import { quotePath } from '../base/difference.js';
+import { isObject, quotePath } from '../base/difference.js';
 import { type ClassList, hasHiddenState, hasNoProperties } from './class-list.js';
 
 const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
@@ -84,8 +84,4 @@ function childrenOf(value: unknown): Map<PropertyKey, unknown> {
   if (!isObject(value) || ArrayBuffer.isView(value)) return new Map();
   if (Array.isArray(value) || types.isMap(value) || types.isSet(value)) return new Map([...value].entries());
   return new Map(Object.keys(value).map(name => [name, Object.getOwnPropertyDescriptor(value, name)!.value]));
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
 }

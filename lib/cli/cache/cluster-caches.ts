@@ -1,13 +1,6 @@
 /** Finds and drops a key or tag on all instances. It only sends requests, so an observer can do it. */
-import { CACHE_NAMESPACE, type CacheName, type FindReply, RemoteCaches } from '../../cache/tools.js';
-import {
-  GwyhNoHandlerError,
-  type GwyhNode,
-  GwyhUnsupportedError,
-  isVisitor,
-  type MemberInfo,
-  type NodeStatus,
-} from '../../runtime/index.js';
+import { CACHE_NAMESPACE, type CacheName, type FindReply, meansNoCache, RemoteCaches } from '../../cache/tools.js';
+import { type GwyhNode, isVisitor, type MemberInfo, type NodeStatus } from '../../runtime/index.js';
 import { askMember, instancesOf, mapConcurrently, type MemberReport, trackLeavers } from '../survey.js';
 
 /** For an instance that has just missed one timeout, ms. */
@@ -27,7 +20,7 @@ export function findEverywhere(node: GwyhNode, name: CacheName, timeoutMs: numbe
     try {
       return { member, answer: 'ok', found: await new RemoteCaches(node, member.id, timeoutMs).find(name) };
     } catch (error) {
-      if (!isUnserved(error)) return { member, answer: 'unreachable' };
+      if (!meansNoCache(error)) return { member, answer: 'unreachable' };
       const { answer, status } = await askMember(node, member, timeoutMs);
       if (answer === 'unreachable') return { member, answer };
       return mayHaveOlderCache(status) ? { member, answer: 'unsupported' } : undefined;
@@ -62,7 +55,7 @@ async function dropAt(
   try {
     found = await caches.find(name);
   } catch (error) {
-    if (!isUnserved(error)) {
+    if (!meansNoCache(error)) {
       // Even a success is no confirmation, because the instance has not said whether it is partitioned.
       await new RemoteCaches(node, member.id, LAST_ATTEMPT_MS).drop(name).catch(() => undefined);
       return { member, answer: 'unreachable' };
@@ -72,7 +65,7 @@ async function dropAt(
     await caches.drop(name);
     return { member, answer: 'ok', found };
   } catch (error) {
-    return isUnserved(error) ? undefined : { member, answer: 'unreachable', found };
+    return meansNoCache(error) ? undefined : { member, answer: 'unreachable', found };
   }
 }
 
@@ -107,8 +100,4 @@ async function askInstances(
     .filter(report => report !== undefined)
     .map(report => ({ ...report, member: latest.get(report.member.id) ?? report.member }))
     .filter(({ member }) => !left.has(member.id) && !isVisitor(member));
-}
-
-function isUnserved(error: unknown): boolean {
-  return error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
 }

@@ -129,7 +129,7 @@ export function recordHash(id: NodeId, incarnation: number): number {
   return mix(idWord(id) ^ mix(incarnation >>> 0) ^ mix(Math.floor(incarnation / 0x1_0000_0000) + 1));
 }
 
-/** The finaliser of MurmurHash3 (32 bits): every input bit reaches every output bit. */
+/** The finalizer of MurmurHash3 (32 bits). Digests and key affinity use it, so it is part of the protocol. */
 export function mix(value: number): number {
   let h = value | 0;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);

@@ -1,9 +1,15 @@
 import type { ModulesContainer } from '@nestjs/core';
-import { cachedMethodMark, type Log, MODULE_CACHE, type ModuleCacheMark } from '../../runtime/internal.js';
+import {
+  cachedMethodMark,
+  hasMembers,
+  type Log,
+  MODULE_CACHE,
+  type ModuleCacheMark,
+  ownValue,
+} from '../../runtime/internal.js';
 import { isCreatedPerRequest, providerInstances, tokenOf } from '../internals/container.js';
 import { type Route, routesWithOwnResponse } from '../internals/routes.js';
 import { listPatterns } from '../server/list-patterns.js';
-import { hasMembers, ownValue } from './inspection.js';
 
 /**
  * The ORMs of the guide. They are recognized by their members, because this package imports none of them.

@@ -1,8 +1,7 @@
 import { types } from 'node:util';
 import type { ModulesContainer } from '@nestjs/core';
-import { KEYV_STORE, type Log } from '../../runtime/internal.js';
+import { hasMembers, KEYV_STORE, type Log, ownValue } from '../../runtime/internal.js';
 import { firstDependencies } from '../internals/container.js';
-import { hasMembers, ownValue } from './inspection.js';
 
 /** The classes of `cacheable`, Keyv 6 and `lru-cache` that are no `Map`. */
 const MEMORY_STORE = /^(KeyvCacheableMemory|CacheableMemory|KeyvMemoryAdapter|LRUCache)$/;

@@ -1,3 +1,5 @@
+import { countLeading } from '../../../engine/index.js';
+
 /** Entries are removed so many at a time. */
 const TRIM_EVENTS = 256;
 
@@ -29,13 +31,7 @@ export class Ledger {
   /** The totals of the events that end at or before the sequence. */
   totalsAt(sequence: number): { events: number; bytes: number } {
     const { sequences } = this;
-    let low = 0;
-    let high = sequences.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (sequences[middle]! <= sequence) low = middle + 1;
-      else high = middle;
-    }
-    return { events: this.events - sequences.length + low, bytes: this.bytesBefore[low] ?? this.bytes };
+    const count = countLeading(sequences, each => each <= sequence);
+    return { events: this.events - sequences.length + count, bytes: this.bytesBefore[count] ?? this.bytes };
   }
 }

@@ -1,4 +1,4 @@
-import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { countLeading, type NodeId, put, Timer } from '../../../engine/index.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { Target } from '../../routing/load-balancing/router.js';
 import { chooseForKey } from './key-member.js';
@@ -245,12 +245,6 @@ function orderOf({ group, destination: { service, member } }: OutgoingRoute): st
 /** Keeps the routes in descending order of their first events. */
 function insertSorted(routes: OutgoingRoute[], route: OutgoingRoute): void {
   const { sequence } = route.peek()!;
-  let low = 0;
-  let high = routes.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (routes[middle]!.peek()!.sequence > sequence) low = middle + 1;
-    else high = middle;
-  }
-  routes.splice(low, 0, route);
+  const place = countLeading(routes, each => each.peek()!.sequence > sequence);
+  routes.splice(place, 0, route);
 }

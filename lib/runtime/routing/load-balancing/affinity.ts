@@ -1,3 +1,5 @@
+import { mix } from '../../../engine/index.js';
+
 /**
  * Rendezvous hashing: the member with the highest score gets the key. A new member therefore takes keys only for itself.
  * All nodes must compute the same scores, so these functions are part of the protocol.
@@ -23,11 +25,4 @@ export function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return mix(hash);
-}
-
-/** The finalizer of MurmurHash3. */
-function mix(value: number): number {
-  const first = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
-  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
-  return (second ^ (second >>> 16)) >>> 0;
 }
