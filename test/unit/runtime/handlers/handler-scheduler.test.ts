@@ -148,14 +148,29 @@ const countNextSlice = () => {
 };
 
 it.each([
-  { bytes: 40_000, behindMs: 300, batch: 3 },
-  { bytes: 40_000, behindMs: 2_800, batch: 3 },
-  { bytes: 40_000, behindMs: 3_000, batch: 10 },
+  { bytes: 40_000, behindMs: 50, batch: 3 },
+  { bytes: 40_000, behindMs: 60_000, batch: 3 },
   { bytes: 30_000, behindMs: 300, batch: 10 },
-  { bytes: 40_000, behindMs: 0, batch: 10 },
+  { bytes: 40_000, behindMs: 49, batch: 10 },
 ])('a slice is short only after a sender that is behind has added many bytes: %j', ({ bytes, behindMs, batch }) => {
   deliver(30, new HandlerCost(), 10);
   react();
   scheduler.waitInOrder('a', { start() {}, since: now + behindMs, bytes });
   expect([countNextSlice(), countNextSlice()]).toEqual([batch, Math.min(10, 19 - batch)]);
+});
+
+it.each([
+  { arrivalsMs: [0, 900, 1_800, 2_700, 2_999], batch: 3 },
+  { arrivalsMs: [0, 900, 1_800, 2_700, 3_000], batch: 10 },
+  { arrivalsMs: [0, 900, 1_800, 2_700, 3_699], batch: 10 },
+  { arrivalsMs: [0, 900, 1_800, 2_700, 3_700], batch: 3 },
+])('slices are long again once a burst has lasted 3 s without a gap of 1 s: %j', ({ arrivalsMs, batch }) => {
+  deliver(100, new HandlerCost(), 10);
+  react();
+  const firstAt = now + 100;
+  const counts = arrivalsMs.map(ms => {
+    scheduler.waitInOrder('a', { start() {}, since: firstAt + ms, bytes: 40_000 });
+    return countNextSlice();
+  });
+  expect(counts).toEqual([3, 3, 3, 3, batch]);
 });
