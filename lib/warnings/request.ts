@@ -17,7 +17,7 @@ export const REQUEST_WARNINGS: Entries<'REQUEST'> = {
     remedy:
       "Pass a `timeoutMs` that is as short as your users' patience, or return the Observable from the route. Give batch " +
       'work a pattern of its own. Add replicas, or raise the `concurrency` of a handler that waits for I/O. If ' +
-      'events are the cause, set `concurrency` on their handler.',
+      'events are the cause, set `concurrency: 1` on their handler.',
     see: '../guides/requests.md#overload-and-load-shedding',
   },
   GWYH_REQUEST_PATTERN_SHARED: {

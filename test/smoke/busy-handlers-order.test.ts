@@ -180,7 +180,9 @@ describe('requests with a timeout of 1 s beside 4 s of events of their sender', 
   it('time out, and the warning blames the events', async () => {
     const { replies, warnings } = await askDuringBurst();
     expect(replies).toContain('GwyhTimeoutError');
-    expect(warnings).toEqual([expect.stringMatching(/"count".*earlier events.*"concurrency" on the handler of those/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/"count".*earlier events.*"concurrency: 1" on the handler of those/),
+    ]);
   });
 
   it("are answered if the events' handler has a concurrency", async () => {

@@ -81,7 +81,7 @@ export function warnOfEventBacklog(logger: Log, pattern: string): void {
   logger.warnOnce(
     'GWYH_REQUEST_OVERLOADED',
     `Callers give up their requests for ${describeValue(pattern)}, which wait behind the callers' earlier events or ` +
-      'one-way messages. Set "concurrency" on the handler of those events, so that requests can pass them. If it ' +
+      'one-way messages. Set "concurrency: 1" on the handler of those events, so that requests can pass them. If it ' +
       'computes for 100 ms or more, split that work, or raise "timeoutMs". Logged once per handler.',
     `${pattern}\0events`,
   );
