@@ -1,8 +1,13 @@
 import 'reflect-metadata';
+import dgram from 'node:dgram';
+import { EventEmitter } from 'node:events';
+import { syncBuiltinESMExports } from 'node:module';
 import { of } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache } from '../../lib/cache/index.js';
-import { GwyhClientProxy, GwyhServer } from '../../lib/index.js';
+import { RemoteCaches } from '../../lib/cache/tools.js';
+import { GwyhClientProxy, GwyhRecordBuilder, GwyhServer } from '../../lib/index.js';
+import { GwyhInspector, GwyhNode, GwyhUnsupportedError, OTHER_PATTERNS } from '../../lib/runtime/index.js';
 import { startServer } from '../simulation/groups/servers.js';
 import { pressCtrlC, runCommand } from '../support/nodes/command-line.js';
 import { KEYS, NodeCluster } from '../support/nodes/node-cluster.js';
@@ -413,6 +418,307 @@ describe('doctor', () => {
     const { run } = await startShop();
     const { code, problems } = await diagnose(run, `--timeout 1s ${words}`);
     expect([code, problems.at(-1)]).toEqual([1, expect.stringContaining(finding)]);
+  });
+});
+
+const { status: askForStatus } = GwyhInspector.prototype;
+const TOO_OLD = Object.create(GwyhUnsupportedError.prototype);
+const SILENT = new Error('No answer.');
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+});
+
+/** Replaces the statuses of instances: with an error, or with what a function returns for the real one. */
+function editStatuses(...edits) {
+  vi.spyOn(GwyhInspector.prototype, 'status').mockImplementation(async function (id) {
+    const status = await askForStatus.call(this, id);
+    const edit = edits.find(([{ node }]) => node.id === id)?.[1];
+    if (edit instanceof Error) throw edit;
+    return { ...status, ...edit?.(status) };
+  });
+}
+
+describe('the program', () => {
+  it('prints its version and succeeds', async () => {
+    expect(await runCommand(new NodeCluster(), '--version')).toEqual(
+      succeeded(expect.stringMatching(/^\d+\.\d+\.\d+/)),
+    );
+  });
+
+  it.each([
+    ['members --cluster=', {}, '"cluster"'],
+    ['members --env-file missing.env', {}, 'Cannot read the --env-file'],
+    ['members', { GWYH_KEYS: 'hex:1' }, 'GWYH_KEYS'],
+  ])('exits with 2 for "%s" with %j', async (command, env, text) => {
+    const options = { env: { GWYH_PEERS: '10.0.0.1', ...env } };
+    expect(await runCommand(new NodeCluster(), command, options)).toEqual(failed(2, text));
+  });
+
+  it.each([
+    [{}, false],
+    [{ GWYH_KEYS: '' }, true],
+  ])('that cannot join with %j blames missing keys: %s', async (env, isBlamed) => {
+    const options = { env: { GWYH_PEERS: '127.0.0.1', ...env } };
+    const { code, stderr } = await runCommand(new NodeCluster(), 'members --timeout 100ms', options);
+    expect([code, stderr.at(-1).includes('Neither GWYH_KEYS nor')]).toEqual([3, isBlamed]);
+  });
+
+  it('ignores the address that GWYH_ADVERTISE gives to the instance in whose shell it runs', async () => {
+    const cluster = new NodeCluster();
+    const [node] = await cluster.add(1);
+    const addresses = [];
+    node.on('up', ({ address }) => addresses.push(address));
+    const { code } = await runCommand(cluster, 'members --timeout 1s', { env: { GWYH_ADVERTISE: '10.9.9.9:1' } });
+    expect([code, addresses]).toEqual([0, [expect.not.stringContaining('10.9.9.9')]]);
+  });
+
+  it('without peers joins the instance that dials the vacant default seed', async () => {
+    const cluster = new NodeCluster();
+    await cluster.add([{ bind: '127.0.0.1:7001' }]);
+    const socket = Object.assign(new EventEmitter(), {
+      bind: vi.fn<(...args) => unknown>(() =>
+        socket.emit('message', Buffer.alloc(1), { address: '127.0.0.1', port: 7001 }),
+      ),
+      close: onClosed => onClosed(),
+    });
+    vi.spyOn(dgram, 'createSocket').mockReturnValue(socket);
+    syncBuiltinESMExports();
+    const { stdout } = await runCommand(cluster, 'members --bind 127.0.0.1:0', { env: { GWYH_PEERS: ' ' } });
+    expect(tableWith('ZONE', stdout)).toMatchObject([{ ADDRESS: '127.0.0.1:7001' }]);
+    expect(socket.bind.mock.calls).toEqual([[6969, '0.0.0.0', expect.any(Function)]]);
+  });
+});
+
+describe('with members that are old or silent', () => {
+  it('members and keys say why a status is missing', async () => {
+    const { run, shops, billing } = await startShop();
+    editStatuses([billing, TOO_OLD], [shops[0], SILENT], [shops[1], () => ({ keyFingerprints: [] })]);
+    expect(tableWith('ZONE', (await run('members')).stdout)).toMatchObject([
+      { SERVICE: 'billing', STATE: 'up (older version, no status)', UPTIME: '-', MISSED: '-', PID: '-', VERSION: '-' },
+      { HOST: '10.0.0.1', STATE: 'up (no answer)' },
+      { STATE: 'up' },
+    ]);
+    const holds = tableWith('HOLDS', (await run('keys')).stdout).map(row => row.HOLDS);
+    expect(holds).toEqual(['older version, no status', 'no answer', 'no keys']);
+    expect(JSON.parse((await run('keys --json')).stdout[0])).toMatchObject({ members: { length: 3 }, keys: [] });
+  });
+
+  it.each([
+    ['is silent', SILENT],
+    ['takes any event', ({ statistics }) => ({ statistics: { ...statistics, takesAnyEvent: true } })],
+    [
+      'has too many patterns to list',
+      () => ({ statistics: { patterns: [{ kind: 'event', direction: 'handled', pattern: OTHER_PATTERNS }] } }),
+    ],
+  ])('emit --require-handler only warns if a member %s', async (_, edit) => {
+    const { run, billing } = await startShop();
+    editStatuses([billing, edit]);
+    expect(await run('emit xyz --require-handler --json')).toEqual({
+      code: 0,
+      stdout: ['{"emitted":"xyz"}'],
+      stderr: [expect.stringMatching(/^warning: No handler of "xyz" is known, .* Run "nestjs-gwyh services"/)],
+    });
+    expect((await run('emit xyz --require-handler --zones west')).code).toBe(1);
+  });
+
+  it('cache find names who may hold the key too', async () => {
+    const { run, shops, billing } = await startShop();
+    const { find } = RemoteCaches.prototype;
+    const outcomes = [() => Promise.reject(SILENT), undefined, () => ({ count: 0, state: 'partitioned' })];
+    vi.spyOn(RemoteCaches.prototype, 'find').mockImplementation(function (name) {
+      return (outcomes.shift() ?? find).call(this, name);
+    });
+    editStatuses([billing, () => ({ statistics: undefined })]);
+    expect(await run('cache find a')).toEqual({
+      code: 0,
+      stdout: ['Found the key "a" on 0 of 3 instances.'],
+      stderr: [
+        `warning: shop on ${shops[0].host} (10.0.0.1:6969) did not answer, and may hold it too.`,
+        'warning: billing on 10.0.0.3 (10.0.0.3:6969) runs a release before 0.8.0, and may hold it too.',
+        expect.stringMatching(/^warning: Caches are partitioned/),
+      ],
+    });
+    editStatuses([billing, SILENT]);
+    expect((await run('cache find a')).stderr).toEqual([expect.stringMatching(/billing .* did not answer/)]);
+  });
+
+  it('cache invalidate says what they cannot do, and fails for a partition', async () => {
+    const { run } = await startShop();
+    const find = vi.spyOn(RemoteCaches.prototype, 'find').mockRejectedValue(TOO_OLD);
+    expect(await run('cache invalidate a')).toEqual({
+      code: 0,
+      stdout: [expect.stringMatching(/^2 of 2 .* 0 held it, and 2 cannot tell before release 0.8.0.$/)],
+      stderr: [expect.stringContaining('No instance of release 0.8.0 or later has sent the invalidation on.')],
+    });
+    find.mockResolvedValue({ count: 1, state: 'partitioned', otherNamespaces: [['eu']] });
+    vi.spyOn(RemoteCaches.prototype, 'broadcast').mockRejectedValue(SILENT);
+    const { code, stdout, stderr } = await run('cache invalidate a --json');
+    expect([code, JSON.parse(stdout[0])]).toMatchObject([1, { name: 'a', ok: false, confirmed: 2, held: 2 }]);
+    expect(stderr).toEqual(
+      [/--namespace "eu"/, /^error: Caches are partitioned/, /so repeat the command/].map(each =>
+        expect.stringMatching(each),
+      ),
+    );
+  });
+
+  it('cache stats keeps their rows, and shows the columns that some cache has', async () => {
+    const { run, shops, billing } = await startShop();
+    const figures = {
+      state: 'partitioned',
+      flushes: { lost: 2, join: 1 },
+      lastFlush: { reason: 'lost', agoMs: 5_000 },
+      uncached: { size: 2, error: 1, undefined: 40 },
+      unshared: { home: 3 },
+      fetches: 4,
+    };
+    const withFigures = [shops[0], ({ caches }) => ({ caches: [{ ...caches[0], ...figures }] })];
+    const checks = vi.spyOn(RemoteCaches.prototype, 'checks');
+    editStatuses([billing, () => ({ statistics: undefined })], withFigures, [shops[1], SILENT]);
+    const { stdout, stderr } = await run('cache stats');
+    expect(tableWith('STATE', stdout)).toMatchObject([
+      { SERVICE: 'billing', STATE: 'older version, no status', FETCHES: '-' },
+      { 'HIT RATIO': '-', FLUSHES: '3', 'LAST FLUSH': 'lost, 5s ago', UNCACHED: '40 undefined, 2 size' },
+      { STATE: 'no answer', UNSHARED: '-' },
+    ]);
+    expect(cellsOf(stdout[0]).slice(-4)).toEqual(['LAST FLUSH', 'UNCACHED', 'FETCHES', 'UNSHARED']);
+    expect([stderr, checks.mock.calls]).toEqual([[expect.stringMatching(/^warning: Caches are partitioned/)], []]);
+    editStatuses([billing, TOO_OLD]);
+    expect(JSON.parse((await run('cache stats --json')).stdout[0]).map(row => row.service)).toEqual(['shop', 'shop']);
+  });
+
+  it('services blames a silent replica, but neither an old one nor one that leaves during the window', async () => {
+    const { cluster, run, shops, billing } = await startShop();
+    editStatuses([billing, TOO_OLD], [shops[0], SILENT]);
+    cluster.network.schedule(cluster.network.now() + 1_200, () => shops[1].close());
+    const { stdout } = await run('services --timeout 1s');
+    expect(tableWith('HEALTHY', stdout).find(row => row.SERVICE === 'billing')).toMatchObject({
+      HEALTHY: '1/1',
+      'IN/S': '-',
+      ERRORS: '-',
+      MEAN: '-',
+    });
+    expect(tableWith('PROBLEM', stdout)).toMatchObject([{ SERVICE: 'shop', REPLICA: '10.0.0.1' }]);
+    expect(stdout.filter(line => /^(EMITTER|SERVICE .*LAST ERROR)/.test(line))).toEqual([]);
+  });
+});
+
+describe('the details of', () => {
+  it('services: the busiest key, the age of an error, and internal patterns only on request', async () => {
+    const { cluster, run, shops } = await startShop();
+    await startServer(cluster, [['print', 'printers', () => new Promise(() => {})]], { service: 'printer' });
+    await cluster.converge();
+    for (let i = 0; i < 3; i++) shops[0].client.emit('print', new GwyhRecordBuilder(i).setKey('k').build());
+    shops[0].client.emit('refund', 1);
+    await cluster.pass(2_000);
+    const { stdout } = await run('services --window 100ms');
+    const seconds = expect.stringMatching(/^[23](\.\d)?s$/);
+    expect(tableWith('BUSIEST KEY', stdout)).toMatchObject([
+      { EVENT: 'print', QUEUE: 'printers', 'WAITING FOR KEY': '2', 'BUSIEST KEY': '"k" with 2' },
+    ]);
+    expect(tableWith('OLDEST', stdout).find(row => row.EVENT === 'print').OLDEST).toEqual(seconds);
+    expect(tableWith('LAST ERROR', stdout)[0].AGO).toEqual(seconds);
+    expect(stdout.join()).not.toContain('gwyh.cache');
+    expect((await run('services --window 100ms --internal')).stdout.join()).toContain('gwyh.cache');
+  });
+
+  it('watch: bytes and names that are no JSON match no object pattern', async () => {
+    const { run, billing } = await startShop();
+    function meanwhile() {
+      void billing.node.broadcast(Uint8Array.of(1));
+      billing.client.emit('{broken', 1);
+      billing.client.emit({ a: 1 }, 2);
+    }
+    expect(await run('watch {"a":1} --count 1', { meanwhile })).toEqual({
+      code: 0,
+      stdout: [expect.stringMatching(/ {2}2$/)],
+      stderr: ['Watching. Press Ctrl-C to stop.'],
+    });
+    expect((await run('watch --count 3', { meanwhile })).stdout.map(line => cellsOf(line)[3])).toEqual([
+      '(bytes)',
+      '{broken',
+      '{"a":1}',
+    ]);
+  });
+
+  it('emit: the key, and events that nobody confirms', async () => {
+    const cluster = new NodeCluster();
+    const keys = [];
+    await startServer(cluster, [['a', false, (_, context) => keys.push(context.getKey())]], { service: 'shop' });
+    expect(await runCommand(cluster, 'emit a 1 --key k --service shop --json')).toEqual(succeeded('{"emitted":"a"}'));
+    expect(keys).toEqual(['k']);
+    const metrics = vi.spyOn(GwyhNode.prototype, 'metrics').mockReturnValue({ broadcastsUndelivered: 1 });
+    expect(await runCommand(cluster, 'emit a')).toEqual(failed(1, 'No member confirmed the event.'));
+    metrics.mockReturnValue({ groupEventsLost: 1 });
+    expect(await runCommand(cluster, 'emit a')).toEqual(failed(1, 'A queue group has not confirmed the event'));
+  });
+
+  it('send: members by id or address, JSON for --all, and the hints', async () => {
+    const { run, shops } = await startShop();
+    expect(await run(`send zone --member ${shops[1].node.id.slice(0, 8)}`)).toEqual(succeeded('"west"'));
+    const { stdout } = await run('send zone --member 10.0.0.1:6969 --all --json');
+    expect(stdout.map(line => JSON.parse(line))).toEqual([
+      {
+        value: 'east',
+        member: { id: shops[0].node.id, address: '10.0.0.1:6969', zone: 'east', service: 'shop', host: '10.0.0.1' },
+      },
+    ]);
+    expect(await run('send zone --service billing')).toEqual(failed(1, 'Check --service, --tag and --member.'));
+    expect(await run('send zone --service xyz')).toEqual(failed(1, 'no service "xyz". Run "nestjs-gwyh services".'));
+    expect(await run('send refund')).toEqual(failed(1, 'It is an event: use "emit".'));
+    expect(await run('send refunds')).toEqual(failed(1, 'Check the pattern, and that the application sets'));
+  });
+
+  it('cache find: the age, the expiry and the tags that do not fit', async () => {
+    const { run } = await startShop();
+    const entry = { type: 'GwyhCache', ageMs: 5_000, tags: [], keysRead: [], omitted: 0 };
+    const entries = [entry, { ...entry, expiresInMs: 180_000, keysRead: ['b', 'c'], omitted: 2 }];
+    vi.spyOn(RemoteCaches.prototype, 'find').mockResolvedValueOnce({ count: 2, entries });
+    expect(tableWith('AGE', (await run('cache find a')).stdout.slice(0, -1))).toMatchObject([
+      { AGE: '5s', 'EXPIRES IN': 'never', TAGS: '-' },
+      { 'EXPIRES IN': '3m', 'BUILT FROM': '"b" "c" (and 2 more tags or keys)' },
+    ]);
+  });
+
+  it('cache watch: JSON, and an invalidation without a name or namespace', async () => {
+    const { run, shops } = await startShop();
+    const meanwhile = () => void shops[1].cache.clear();
+    const { stdout } = await run('cache watch --count 1', { meanwhile });
+    expect(stdout).toEqual([expect.stringMatching(/ {2}GwyhCache {2}clear$/)]);
+    expect(JSON.parse((await run('cache watch --count 1 --json', { meanwhile })).stdout[0])).toMatchObject({
+      origin: { id: shops[1].node.id, service: 'shop', address: '10.0.0.2:6969' },
+      kind: 'clear',
+    });
+  });
+
+  it('doctor: a warning has its remedies below it, and is no failure, also with a fixed port', async () => {
+    const cluster = new NodeCluster();
+    await cluster.add(1);
+    const peers = '10.0.0.1,10.0.0.98,10.0.0.99';
+    const { code, stdout } = await runCommand(cluster, `doctor --bind 10.0.0.50:7000 --timeout 1s --peers ${peers}`);
+    expect(code).toBe(0);
+    expect(stdout.filter(line => !line.startsWith('OK'))).toEqual([
+      'WARN  handshake     Seeds that do not answer: 10.0.0.98:6969, 10.0.0.99:6969.',
+      ...Array(2).fill(expect.stringMatching(/^ {20}- \w/)),
+    ]);
+  });
+
+  it.each([
+    ['', 4_000],
+    ['--timeout 7s', 7_000],
+  ])('doctor %s: it waits %i ms for a member that is silent', async (words, ms) => {
+    const { cluster, run, billing } = await startShop();
+    const waits = [];
+    vi.spyOn(GwyhInspector.prototype, 'status').mockImplementation(function (id) {
+      if (id !== billing.node.id) return askForStatus.call(this, id);
+      const askedAt = cluster.network.now();
+      billing.stall();
+      return askForStatus.call(this, id).finally(() => waits.push(cluster.network.now() - askedAt));
+    });
+    const { problems } = await diagnose(run, words);
+    expect(problems).toContainEqual(expect.stringContaining('No status from 10.0.0.3'));
+    expect(waits).toEqual([expect.closeTo(ms, -3)]);
   });
 });
 
