@@ -1,0 +1,220 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Log } from '../../../../lib/runtime/base/log.js';
+import { INTERNALS } from '../../../../lib/runtime/lifecycle/internals.js';
+import { RunningNode } from '../../../../lib/runtime/lifecycle/running-node.js';
+import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
+import { VACANT_MS } from '../../../../lib/runtime/network/fallback-socket.js';
+import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
+import { bytes, NodeCluster } from '../../../support/nodes/node-cluster.js';
+
+let cluster, node, other, running;
+beforeEach(() => (cluster = new NodeCluster()));
+afterEach(() => vi.restoreAllMocks());
+
+const pass = ms => cluster.pass(ms, Math.min(ms, 500));
+
+/** Starts a node, and then others. `running` is the core of the first. */
+async function start(options = {}, others = [{}]) {
+  const spy = vi.spyOn(RunningNode.prototype, 'start');
+  [node, other] = await cluster.add([options, ...others]);
+  [running] = spy.mock.contexts;
+}
+
+/** As if the engine had reported it. */
+const report = event => running.pump.onEvent(event);
+const missed = () => report({ type: 'missed', reason: 'lost', origin: { id: other.id, zone: other.zone }, count: 2 });
+
+const count = () => Object.entries(node.metrics()).find(([name]) => /malformed/i.test(name))[1];
+
+describe("the engine's report", () => {
+  beforeEach(() => start());
+
+  it.each([
+    [{ type: 'narrow_path', maxBytes: 900 }, /above 900 bytes.*GWYH_NETWORK_MTU_TOO_SMALL/],
+    [{ type: 'runs_dropped' }, /GWYH_NETWORK_OFFLOAD_DROPPED/],
+    [{ type: 'left_behind' }, /GWYH_EVENT_LEFT_BEHIND/],
+    [{ type: 'missed', reason: 'lost', origin: undefined }, /GWYH_EVENT_MISSED/],
+  ])('%j is logged, at the latest when the node closes', async (event, line) => {
+    report({ id: other.id, origin: other.id, ...event });
+    await cluster.outcome(node.close());
+    expect(cluster.warnings).toEqual([expect.stringMatching(line)]);
+  });
+
+  it('of a lost message reaches the listeners', () => {
+    const [message, lost] = [{ sequence: 1 }, []];
+    node.on('messageLost', each => lost.push(each));
+    report({ type: 'message_lost', message });
+    expect(lost).toEqual([message]);
+  });
+
+  it('of a skipped gap raises a pending missed at once', () => {
+    missed();
+    expect(cluster.missed).toEqual([]);
+    report({ type: 'gap_skipped' });
+    expect(cluster.missed).toMatchObject([{ reason: 'lost', count: 2 }]);
+  });
+
+  it('of missed events is ignored by a closing node', async () => {
+    const closing = node.close();
+    missed();
+    await cluster.outcome(closing);
+    expect(cluster.complaints).toEqual([]);
+  });
+
+  it('of a path is published, but only for a live member', async () => {
+    const states = [];
+    const listener = message => message.node === node.id && states.push(message.state);
+    subscribe('gwyh:path', listener);
+    const { id } = other;
+    for (const isCut of [true, false]) report({ type: 'unicast_relayed', id, isCut });
+    for (const reason of ['replaced', 'unreachable']) report({ type: 'unicast_failed', id, reason });
+    report({ type: 'unicast_path', id, state: 'silent' });
+    await Promise.resolve();
+    const published = [...states];
+    await cluster.outcome(other.close());
+    await pass(100);
+    states.length = 0;
+    report({ type: 'unicast_path', id, state: 'responsive' });
+    await Promise.resolve();
+    unsubscribe('gwyh:path', listener);
+    expect([published, states]).toEqual([['cut', 'responsive', 'unreachable', 'silent'], []]);
+  });
+
+  it('of a malformed profile is counted', () => {
+    expect(count()).toBe(0);
+    report({ type: 'unicast', from: other.id, kind: Kind.profiles, id: 0, body: Uint8Array.of(1), length: 1 });
+    expect(count()).toBe(1);
+    report({ type: 'unicast', from: other.id, kind: Kind.want, id: 0, body: NO_BYTES, length: 0 });
+    expect(count()).toBe(1);
+  });
+});
+
+it('a node moves to its preferred port at once while it is alone, later with a peer, and never while it closes', async () => {
+  await start({}, []);
+  const delays = [running.portMoveDelayMs];
+  await cluster.add(1);
+  delays.push(running.portMoveDelayMs);
+  void node.close();
+  expect([...delays, running.portMoveDelayMs]).toEqual([0, VACANT_MS, Infinity]);
+});
+
+it('a member is described with its link', async () => {
+  await start();
+  expect(node.members()).toMatchObject([
+    { id: other.id, feed: true, subscriber: true, roundTripMs: expect.any(Number) },
+  ]);
+  expect(node.metrics()).toMatchObject({ socketOffload: 0, keyFileInvalid: 0 });
+});
+
+it('a closed node has no timer left', async () => {
+  const { instance, options } = cluster.prepare({ peers: ['absent.test', '10.9.0.2'] });
+  const timers = new Set();
+  const { schedule } = instance.network;
+  instance.network.schedule = (at, callback) => {
+    const cancel = schedule(at, () => (timers.delete(cancel), callback()));
+    timers.add(cancel);
+    return () => (timers.delete(cancel), cancel());
+  };
+  await start(options, [{ bind: '10.9.0.2:6969' }]);
+  node.channel('news', { sendAhead: true });
+  node[INTERNALS].trackGaps('news', { opened() {}, closed() {}, expired() {} });
+  expect([node.freezeCount, timers.size > 0]).toEqual([0, true]);
+  cluster.instances[1].crash();
+  await pass(8_000);
+  await cluster.outcome(node.close());
+  expect([node.freezeCount, timers.size]).toEqual([0, 0]);
+});
+
+/** The default network is virtual here. Returns a function that gives the codes that an exit would print. */
+async function startOnDefaultNetwork(options, others) {
+  const prepared = cluster.prepare(options);
+  for (const [name, method] of Object.entries(prepared.instance.network))
+    vi.spyOn(udpNetwork, name).mockImplementation(method);
+  await start(
+    { ...prepared.options, network: udpNetwork },
+    others.map(each => ({ peers: [prepared.options.bind], ...each })),
+  );
+  const { logger } = node[INTERNALS];
+  // The applications of other test files share the listener.
+  vi.spyOn(Log.prototype, 'isMuted').mockImplementation(function () {
+    return this !== logger;
+  });
+  return () => {
+    const codes = [];
+    vi.spyOn(logger, 'to').mockReturnValue({ warn: code => codes.push(code.replace('GWYH_SHUTDOWN_', '')) });
+    for (const listener of process.listeners('exit')) if (listener.name === 'warn') listener(0);
+    return codes;
+  };
+}
+
+describe('a process that exits', () => {
+  afterEach(() => cluster.outcome(node.close()));
+
+  it.each([
+    [1, ['UNSENT_MESSAGES']],
+    [0, []],
+  ])('with an unsent event and %i other instances warns of %j', async (count, codes) => {
+    const exit = await startOnDefaultNetwork({}, Array(count).fill({}));
+    expect(exit()).toEqual([]);
+    void node[INTERNALS].emitToService({ service: 'absent', timeoutMs: 10 }, 'job', bytes(), undefined);
+    expect(exit()).toEqual(codes);
+  });
+
+  it.each([
+    ['warns', {}, {}, ['SKIPPED']],
+    ['does not warn as a visitor', { zone: 'gwyh-visitor' }, {}, []],
+    ['does not warn if that is a visitor', {}, { tags: { 'gwyh-visitor': 'test' } }, []],
+  ])('while another node has a cache %s, until it has announced its end', async (_, own, others, codes) => {
+    const exit = await startOnDefaultNetwork(own, [others]);
+    other.channel('gwyh.cache').onBroadcast(() => {});
+    await pass(1_000);
+    expect(exit()).toEqual(codes);
+    node[INTERNALS].announceEnd();
+    expect(exit()).toEqual([]);
+  });
+});
+
+it.each([
+  [false, true],
+  [true, undefined],
+])('a node with observer: %s announces itself as an heir, once: %s', async (observer, expected) => {
+  await start({}, []);
+  const internals = (await cluster.start({ observer })).node[INTERNALS];
+  await pass(1_000);
+  const { handlers } = running.messaging.events.services.parts;
+  const changed = vi.spyOn(handlers, 'changed');
+  for (const each of [node[INTERNALS], node[INTERNALS], internals]) each.becomeHeir();
+  await pass(1_000);
+  const { handling } = running.messaging.directory.profileOf(cluster.nodes[1].id).catalog;
+  expect([handling.heir, changed.mock.calls.length]).toEqual([expected, 1]);
+});
+
+it('a broadcast on a channel before the start is counted as waiting, and is rejected if the node closes first', async () => {
+  node = cluster.create();
+  const sending = node.channel('news').broadcast(bytes('abc'));
+  expect(node.metrics()).toMatchObject({ broadcastsWaiting: 1, broadcastsWaitingBytes: 3 });
+  void node.close();
+  expect(await cluster.outcome(sending)).toMatchObject({ name: 'GwyhClosedError' });
+});
+
+it('a backlog slows other emitters, their gossip only for events, and nobody once the node closes', async () => {
+  await start();
+  const behind = vi.spyOn(running.engine, 'handlersBehind');
+  const inLane = vi.spyOn(running.messaging.events.receiver, 'handlersBehind');
+  for (const [id, lane] of [
+    [other.id, ''],
+    [other.id, 'news'],
+    [node.id, ''],
+  ])
+    running.handlersBehind(id, lane);
+  void node.close();
+  running.handlersBehind(other.id, '');
+  expect([behind.mock.calls.map(call => call[1]), inLane.mock.calls]).toEqual([
+    [other.id],
+    [
+      [other.id, ''],
+      [other.id, 'news'],
+    ],
+  ]);
+});
