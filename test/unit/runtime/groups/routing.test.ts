@@ -1,0 +1,277 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
+import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
+import { encodeNumber, FAILED } from '../../../../lib/runtime/messaging/group-messages.js';
+import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
+import { ORDERING_KEY_HEADER } from '../../../../lib/runtime/messaging/ordering-key.js';
+import { encode, GroupLab, ONCE, RETRYING, sequences, takeEvents, takeKinds, worker } from './group-lab.js';
+import { isPending, times } from '../delivery/lab.js';
+
+const ORIGIN = { id: 'a'.repeat(32), zone: 'eu' };
+const KEYED = { payload: encodeEvent('a', 0, { [ORDERING_KEY_HEADER]: 'k' }) };
+let lab, parts;
+
+function start(options) {
+  lab = new GroupLab(options);
+  ({ parts } = lab.delivery.services);
+}
+beforeEach(() => start());
+
+const markWaiting = (member, events) => lab.answer(member, events, 'groupWaiting', encodeNumber(1));
+const emitLarge = bytes =>
+  lab.owner.send(
+    [{ routeId: 'route', group: 'g', pattern: 'a' }],
+    { sequence: 1, payload: Buffer.alloc(bytes) },
+    new Topic('', 'a'),
+    lab.time,
+  );
+
+function adopt(header) {
+  lab.owner.adoptOffered({
+    sequence: 9,
+    group: 'g',
+    attempt: 1,
+    pattern: 'a',
+    payload: NO_BYTES,
+    header: { origin: ORIGIN, ...header },
+  });
+  lab.pass(0);
+}
+
+function offerEvents() {
+  lab.shutdown.enter('offeringEvents', lab.time);
+  lab.delivery.offerEvents();
+}
+
+describe('an adopted event', () => {
+  it.each([
+    [undefined, false],
+    [['eu'], true],
+  ])(
+    "for the zones %j follows its emitter's preambles, and is restricted in each message: %s",
+    (zones, isRestricted) => {
+      const [member, heir] = [lab.addWorker(), lab.add({ names: null, handling: { heir: true } }, { service: 'cron' })];
+      const [send, preambles] = ['send', 'sendPreamblesOf'].map(name => vi.spyOn(parts.messenger, name));
+      adopt({ zones, deadLettersTo: 'cron' });
+      lab.answer(member, takeEvents(member), 'groupRefused');
+      lab.releaseEvents();
+      lab.owner.closing.beginLastRound(lab.time);
+      lab.pass(0);
+      const flags = ['groupEventWithHeader', 'groupOffer', 'deadLetter'].map(
+        name => send.mock.calls.find(([, kind]) => kind === Kind[name])[5],
+      );
+      expect([flags, heir.take('deadLetter').length]).toEqual([times(3, () => isRestricted), 1]);
+      expect(preambles.mock.calls.map(call => call.slice(0, 2))).toEqual(times(2, () => [ORIGIN.id, member.id]));
+    },
+  );
+
+  it('is logged with the id of its emitter, and counted as an error of its pattern', () => {
+    const member = lab.addWorker();
+    const recordError = vi.spyOn(lab.meter, 'recordError');
+    adopt();
+    lab.answer(member, takeEvents(member), 'groupDropped');
+    expect(lab.logs).toEqual([expect.stringContaining(`The event has the id ${ORIGIN.id}:g9.`)]);
+    expect([lab.meter.errors, recordError.mock.calls]).toMatchObject([
+      1,
+      [[{ name: 'Given up (dropped)' }, `${ORIGIN.id}:g9`]],
+    ]);
+    expect(parts.meters.deliveries.read([])).toMatchObject([{ queue: 'g', givenUp: { dropped: 1 } }]);
+  });
+
+  it('does not share the order of its key with the own events', () => {
+    const member = lab.addWorker();
+    lab.emitToGroup({ key: 'k' });
+    lab.owner.adoptOffered({ sequence: 9, group: 'g', attempt: 1, pattern: 'a', ...KEYED, header: { origin: ORIGIN } });
+    lab.pass(0);
+    expect(sequences(takeEvents(member))).toEqual([1, 9]);
+  });
+
+  it('draws no warning at a member of release 0.7.0 if nobody stores its dead letter', () => {
+    const member = lab.addWorker({ ...ONCE, revision: 3 });
+    adopt();
+    lab.releaseEvents();
+    lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
+    expect([lab.delivery.pending, lab.logs]).toEqual([0, []]);
+  });
+});
+
+describe('the report of a success', () => {
+  it.each([
+    ['an ordinary event', true, {}, () => {}],
+    ['an event with a key', false, KEYED, () => {}],
+    ['an event with a header', false, { header: {} }, () => {}],
+    ['an event for plain handlers', false, { group: '' }, () => {}],
+    ['an event during a drain', false, {}, () => lab.delivery.beginDrain()],
+    ['an event of an earlier release', false, {}, emitter => emitter.send('groupRegister')],
+  ])('of %s may be acknowledged late: %s', (_, isUnawaited, more, act) => {
+    lab.joinGroup();
+    lab.ownGroups.listen((__, event) => lab.held.push(event) > 0, { names: ['a'], wildcards: [] });
+    const emitter = lab.addEmitter();
+    emitter.send(more.header ? 'groupEventWithHeader' : 'groupEvent', 1, encode(1, more));
+    act(emitter);
+    const sendUnawaited = vi.spyOn(parts.messenger, 'sendUnawaited');
+    lab.pass(10);
+    const busySince = lab.time;
+    lab.engine.unicast.busySince = () => busySince;
+    lab.held[0].end();
+    expect([sendUnawaited.mock.calls.length > 0, emitter.take('groupDone').length]).toEqual([isUnawaited, 1]);
+    expect(lab.delivery.groupReceiver.unackedOwners).toBe(1);
+  });
+});
+
+describe('an event with a key', () => {
+  it('moves at once if a draining member refuses it', () => {
+    const draining = new Set();
+    Object.assign(parts.reachability, { markDraining: id => draining.add(id), isDraining: id => draining.has(id) });
+    const [first, second] = times(2, () => lab.addWorker());
+    lab.emitToGroup({ key: 'k' });
+    first.send('groupLeaving');
+    first.path = 'silent';
+    lab.answer(first, takeEvents(first), 'groupRefused');
+    expect(sequences(takeEvents(second))).toEqual([1]);
+  });
+
+  it('that waits is recalled 250 ms after its member has announced a drain', () => {
+    const [first] = times(2, () => lab.addWorker());
+    times(2, i => lab.emitToGroup({ key: `k${i}` }));
+    const events = takeEvents(first);
+    markWaiting(first, events);
+    lab.answer(first, events.slice(1), 'groupStarted');
+    first.send('groupLeaving');
+    first.path = 'silent';
+    lab.pass(250);
+    expect(first.take('groupRecall').map(({ id }) => id)).toEqual([events[0].id]);
+  });
+
+  it('waits 100 ms for the registration at its member, and then goes there all the same', () => {
+    const [first, second] = [lab.add(ONCE), lab.addWorker()];
+    lab.emitToGroup({ key: 'k' });
+    lab.pass(99);
+    expect(takeEvents(first)).toEqual([]);
+    lab.pass(1);
+    expect([sequences(takeEvents(first)), second.inbox]).toEqual([[1], []]);
+  });
+
+  it('that has failed is offered by a closing node instead of being repeated', () => {
+    const member = lab.addWorker(RETRYING);
+    lab.emitToGroup({ key: 'k' });
+    lab.answer(member, takeEvents(member), 'groupDone', FAILED);
+    lab.shutdown.enter('offeringEvents', lab.time);
+    lab.pass(250);
+    expect(takeKinds(member)).toEqual(['groupOffer', 'groupHandOver']);
+  });
+});
+
+describe('a closing node that is a member of the group', () => {
+  let other;
+  beforeEach(() => {
+    lab.self.setProfile(ONCE);
+    lab.members.set(lab.self.id, lab.self);
+    other = lab.addWorker();
+  });
+
+  it.each([undefined, 'k'])('sends a new event with the key %s to another member', key => {
+    offerEvents();
+    lab.emitToGroup({ key });
+    expect([lab.self.inbox, takeKinds(other)]).toEqual([[], ['groupEvent', 'groupHandOver']]);
+  });
+
+  it('keeps its own events until it refuses events, and then releases running ones and recalls waiting ones', () => {
+    lab.ownGroups.takesDeadLetters = () => true;
+    times(2, () => lab.emitToGroup());
+    markWaiting(lab.self, takeEvents(lab.self).slice(1));
+    offerEvents();
+    lab.pass(50);
+    expect(lab.self.inbox).toEqual([]);
+    lab.releaseEvents();
+    lab.pass(100);
+    expect(takeKinds(lab.self)).toEqual(['groupRelease', 'groupRecall']);
+  });
+});
+
+describe('a closing emitter', () => {
+  it.each([
+    ['has emitted an event', 1, () => lab.queueEvent()],
+    [
+      'has emitted one for a service',
+      1,
+      () => [lab.add(), lab.delivery.services.emit({ service: 'shop' }, 'a', undefined, NO_BYTES)],
+    ],
+    ['has only broadcast', 0, () => lab.queueEvent(null)],
+  ])('that %s awaits an announced profile: %i', (_, count, emit) => {
+    const member = lab.add({ names: null });
+    let isOutdated = true;
+    parts.directory.isOutdated = id => isOutdated && id === member.id;
+    emit();
+    offerEvents();
+    expect(Number(lab.delivery.groups.fetchMissingGroups(lab.time))).toBe(count);
+    isOutdated = false;
+    member.announce({ names: null });
+    expect(lab.delivery.groups.fetchMissingGroups(lab.time)).toBe(false);
+  });
+
+  it('warns at its stop of a profile that has not arrived', () => {
+    lab.add({ names: null });
+    parts.directory.isOutdated = () => true;
+    lab.emit();
+    offerEvents();
+    lab.delivery.stop();
+    expect(lab.logs).toEqual([expect.stringContaining('HANDLERS_UNKNOWN')]);
+  });
+
+  it('lets a waiting emit go on at its stop', async () => {
+    lab.addWorker();
+    const wait = emitLarge(2 ** 22);
+    expect(await isPending(wait)).toBe(true);
+    lab.delivery.stop();
+    expect(await isPending(wait)).toBe(false);
+  });
+});
+
+describe('a recalled event', () => {
+  let busy, first, second;
+  beforeEach(() => {
+    busy = lab.addWorker();
+    times(2, () => lab.emitToGroup());
+    markWaiting(busy, takeEvents(busy));
+    [first, second] = times(2, () => lab.addWorker());
+    first.successRate = 0;
+    lab.pass(250);
+  });
+
+  it.each([
+    ['responsive', [0, 0, 1]],
+    ['silent', [1, 0, 0]],
+  ])('goes to the member that had room only if that is still responsive (%s)', (path, counts) => {
+    second.path = path;
+    lab.answer(busy, busy.take('groupRecall'), 'groupRefused');
+    expect([busy, first, second].map(each => takeEvents(each).length)).toEqual(counts);
+  });
+
+  it('is followed by others once the stream to a member that was full has been discarded', () => {
+    lab.answer(busy, busy.take('groupRecall'), 'groupRefused');
+    const moved = takeEvents(second);
+    markWaiting(second, moved);
+    lab.answer(second, moved, 'groupDone');
+    lab.pass(500);
+    expect(busy.take('groupRecall')).toEqual([]);
+    second.discardStream();
+    lab.pass(250);
+    lab.answer(second, second.take('groupRegister'), 'groupRegistered', encodeNumber(0));
+    expect(busy.take('groupRecall')).toHaveLength(1);
+  });
+});
+
+it('an event whose member has left before its timeout is reported as having none', () => {
+  const member = lab.addWorker(worker({}), { path: 'silent' });
+  const emit = () =>
+    void lab.delivery.services
+      .emit({ service: 'shop', confirm: true, timeoutMs: 70 }, 'a', undefined, NO_BYTES)
+      .catch(() => {});
+  emit();
+  lab.pass(70);
+  emit();
+  member.become('left');
+  lab.pass(70);
+  expect(lab.losses.map(({ reason }) => reason)).toEqual(['timeout', 'noMember']);
+});
