@@ -310,13 +310,13 @@ describe('a snapshot', () => {
   it('leaves out only the packets that concern none of its sessions', () => {
     const { from, to, handOver } = createPair();
     from.store('p', { rooms: ['all', 'some', 'joined'], changes: [[4, 'joined']] });
-    from.store('q', { rooms: ['all', 'joined'], position: 1 });
+    from.store('q', { rooms: ['all', 'own', 'joined'], position: 1 });
     const selections = [{}, { rooms: ['other'] }, { except: ['all'] }, { except: ['joined'] }, { except: ['some'] }];
-    selections.forEach((selection, i) => from.receive(i + 1, selection));
+    [...selections, { except: ['own'] }].forEach((selection, i) => from.receive(i + 1, selection));
     const [snapshot] = handOver();
     to.take(snapshot);
-    expect(decodeEvent(snapshot).data[1].map(({ key }) => key)).toEqual(['a.1', 'a.4', 'a.5']);
-    expect([to.missedBy('p'), to.missedBy('q')]).toEqual([['a.1', 'a.4'], ['a.5']]);
+    expect(decodeEvent(snapshot).data[1].map(({ key }) => key)).toEqual(['a.1', 'a.4', 'a.5', 'a.6']);
+    expect([to.missedBy('p'), to.missedBy('q')]).toEqual([['a.1', 'a.4', 'a.6'], ['a.5']]);
   });
 
   it.each([
