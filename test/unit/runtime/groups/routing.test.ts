@@ -275,3 +275,36 @@ it('an event whose member has left before its timeout is reported as having none
   lab.pass(70);
   expect(lab.losses.map(({ reason }) => reason)).toEqual(['timeout', 'noMember']);
 });
+
+it('a group that was too slow to wait for is waited for again once it has been idle', async () => {
+  const member = lab.addWorker();
+  void emitLarge(2 ** 22);
+  lab.pass(1_000);
+  lab.answer(member, takeEvents(member), 'groupDropped');
+  expect(await isPending(emitLarge(2 ** 22))).toBe(true);
+});
+
+it('an emit stops waiting as soon as the window has room', async () => {
+  const member = lab.addWorker();
+  const waits = times(2, () => emitLarge(2 ** 21));
+  expect(await isPending(waits[1])).toBe(true);
+  lab.answer(member, takeEvents(member).slice(1), 'groupDone');
+  expect([await isPending(waits[1]), emitLarge(1)]).toEqual([false, undefined]);
+});
+
+it('a closing node awaits gossip that is queued or unconfirmed', () => {
+  lab.engine.unconfirmedMessages = 2;
+  lab.areLinksFull = true;
+  void lab.gossip();
+  expect(lab.delivery.countUnconfirmed(lab.time)).toBe(3);
+});
+
+it('a new group counts the expired events of several patterns once each', () => {
+  lab.emit('a');
+  lab.emit('b');
+  lab.pass(40_000);
+  lab.emit('c');
+  const member = lab.add(ONCE);
+  lab.answer(member, member.take('groupRegister'), 'groupRegistered', encodeNumber(45_000));
+  expect([lab.delivery.metrics.groupEventsLost, lab.losses[0].reason]).toEqual([2, 'discarded']);
+});

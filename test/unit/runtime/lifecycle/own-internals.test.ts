@@ -191,3 +191,27 @@ it('a member warns once of a seed that has never answered, and is not partitione
     false,
   ]);
 });
+
+it.each([
+  ['shop', true],
+  ['mail', false],
+])('the crash of an instance of "%s" is a silent departure of a replica: %s', async (service, isReplica) => {
+  const [node, other] = await cluster.add([{ service: 'shop' }, { service }], each => each.serve('ask', () => bytes()));
+  const departures = [];
+  node[INTERNALS].onSilentDeparture(departure => departures.push(departure));
+  await pass(500);
+  cluster.instances[1].crash();
+  await cluster.pass(70_000, 2_000);
+  expect(departures[0]).toMatchObject({ id: other.id, isReplica, hasAnnouncedEnd: false });
+});
+
+it('two nodes that have run apart raise missed when they join', async () => {
+  await cluster.start();
+  const { node } = await cluster.start();
+  cluster.isolate(node);
+  await pass(8_000);
+  cluster.network.heal();
+  await cluster.until(() => cluster.isWhole);
+  await pass(2_000);
+  expect(cluster.instances.map(({ missed }) => missed.length)).toEqual([1, 1]);
+});

@@ -32,6 +32,8 @@ describe("the engine's report", () => {
 
   it.each([
     [{ type: 'narrow_path', maxBytes: 900 }, /above 900 bytes.*GWYH_NETWORK_MTU_TOO_SMALL/],
+    [{ type: 'starved' }, /GWYH_CLUSTER_CPU_STARVATION/],
+    [{ type: 'clock_skew', endpoint: { address: '10.9.0.1', port: 1 }, skewMs: 90_000 }, /by 90 s/],
     [{ type: 'runs_dropped' }, /GWYH_NETWORK_OFFLOAD_DROPPED/],
     [{ type: 'left_behind' }, /GWYH_EVENT_LEFT_BEHIND/],
     [{ type: 'missed', reason: 'lost', origin: undefined }, /GWYH_EVENT_MISSED/],
@@ -39,6 +41,13 @@ describe("the engine's report", () => {
     report({ id: other.id, origin: other.id, ...event });
     await cluster.outcome(node.close());
     expect(cluster.warnings).toEqual([expect.stringMatching(line)]);
+  });
+
+  it('of undelivered events is logged at once, and further ones when the node is ready again', () => {
+    for (const count of [1, 2, 3]) report({ type: 'undelivered', count, sequence: 0 });
+    expect(cluster.warnings).toEqual([expect.stringMatching(/^1 event was not delivered/)]);
+    report({ type: 'ready', at: cluster.network.now() });
+    expect(cluster.warnings.slice(1)).toEqual([expect.stringMatching(/^5 events were not delivered/)]);
   });
 
   it('of a lost message reaches the listeners', () => {
@@ -217,4 +226,77 @@ it('a backlog slows other emitters, their gossip only for events, and nobody onc
       [other.id, 'news'],
     ],
   ]);
+});
+
+it.each([{ type: 'seed_vacant' }, { type: 'unready' }])('the report %j has the seeds looked up again', async event => {
+  cluster.network.names.set('seed.test', ['10.9.0.2']);
+  await start({ peers: ['seed.test'] }, [{ bind: '10.9.0.2:6969' }]);
+  await pass(3_000);
+  const resolve = vi.spyOn(cluster.network, 'resolve');
+  report(event);
+  await pass(1);
+  expect(resolve.mock.calls).toEqual([['seed.test']]);
+});
+
+it("a member's changes are published, and its zone is compared with the own one", async () => {
+  const states = [];
+  const listener = message => message.node === cluster.nodes[0].id && states.push(message.state);
+  subscribe('gwyh:member', listener);
+  await start({ zone: 'eu' }, [{ zone: 'EU' }]);
+  await cluster.outcome(other.close());
+  await pass(100);
+  unsubscribe('gwyh:member', listener);
+  expect([states, cluster.instances[0].warnings]).toEqual([
+    ['up', 'left'],
+    [expect.stringContaining('Zones "eu" and "EU"')],
+  ]);
+});
+
+it('new keys are logged with their fingerprints', async () => {
+  const lines = [];
+  await start({ logger: { log: line => lines.push(line), warn() {}, error() {} } }, []);
+  await cluster.outcome(node.rotateKeys([`hex:${'7d19c0e5'.repeat(8)}`]));
+  const [, keys] = /^Keys replaced: (.*)\.$/.exec(lines.at(-1));
+  expect(lines[0]).toMatch(/^Listening on .*key/);
+  expect(lines[0]).not.toContain(keys);
+});
+
+it('the error of an observer of replies is logged and counted', async () => {
+  await start();
+  other.serve('ask', () => bytes());
+  const fail = vi.fn<() => void>().mockImplementation(() => {
+    throw new Error('No.');
+  });
+  node.requestStream('ask', bytes(), { next() {}, complete: fail, error() {} }, { member: other.id });
+  await pass(1_000);
+  expect([node.metrics().listenerErrors, cluster.warnings]).toEqual([
+    1,
+    [expect.stringContaining('A listener threw: Error: No.')],
+  ]);
+});
+
+it('a request of a node that has never joined names the silent seeds', async () => {
+  ({ node } = await cluster.start({ peers: ['10.9.0.2'] }));
+  await pass(16_000);
+  const error = await cluster.outcome(node.request('ask', bytes(), { timeoutMs: 100 }));
+  expect(error.message).toContain('No response from the seeds (10.9.0.2');
+});
+
+it('the open requests in both directions end when the stream to their member is discarded', async () => {
+  await start();
+  const requests = [];
+  for (const each of [node, other]) each.serve('ask', request => (requests.push(request), new Promise(() => {})));
+  await pass(500);
+  const [own] = [
+    [node, other],
+    [other, node],
+  ].map(([from, to]) => from.request('ask', bytes(), { member: to.id }).catch(error => error));
+  await pass(100);
+  expect(node.metrics()).toMatchObject({ requestsPending: 1, requestsRunning: 1 });
+  report({ type: 'unicast_failed', id: other.id, reason: 'unreachable' });
+  expect([node.metrics(), await own]).toMatchObject([
+    { requestsPending: 0, requestsRunning: 0 },
+    { name: expect.stringMatching(/^Gwyh/) },
+  ]);
+  expect(requests.find(({ from }) => from.id === other.id).signal.aborted).toBe(true);
 });

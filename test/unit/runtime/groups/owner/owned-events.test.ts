@@ -102,8 +102,9 @@ describe('the events that wait for their key', () => {
   it('count no key that has caught up', () => {
     for (const key of 'zzxy') void emit(key);
     lab.answer(member, takeEvents(member).slice(0, 1), 'groupDone');
-    void emit('y', 2 ** 21 - 10_000);
-    expect(fill('x', 3).map(Boolean)).toEqual([false, false, true]);
+    void emit('y', 3 * 2 ** 20);
+    // More than a third of the window, and then more than half of it.
+    expect([1.5, 0.5].map(mebibytes => Boolean(emit('x', mebibytes * 2 ** 20)))).toEqual([false, true]);
   });
 
   it.each([
