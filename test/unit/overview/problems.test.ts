@@ -169,6 +169,11 @@ describe('a replica', () => {
     ['fails twice', [serves({ count: 9 }), serves({ count: 9, errors: 2 })], []],
     ['fails three times', [serves({ count: 9 }), serves({ count: 9, errors: 3 })], ['bank-1 failing']],
     ['fails in 5 %', [serves({ count: 100 }), serves({ count: 100, errors: 5 })], []],
+    [
+      'fails in 5 % beside one that fails in 6 %',
+      [0, 0, 0, 5, 6].map(errors => serves({ count: 100, errors })),
+      ['bank-4 failing'],
+    ],
   ])('that %s is compared with the others', (_, rows, verdicts) => {
     expect(verdictsOf(...banks(...rows))).toEqual(verdicts);
   });

@@ -105,6 +105,6 @@ export async function openPage(hash, first = {}) {
 
 /** Runs a module of the page again, although it has been imported before. */
 export function runScript(name) {
-  const path = `../../../../lib/dashboard/page/${name}.js?page=${++opened}`;
-  return import(/* @vite-ignore */ path);
+  // Unlike an import() of a computed path, this follows the alias to the compiled library.
+  return vi.importActual(`../../../../lib/dashboard/page/${name}.js?page=${++opened}`);
 }
