@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
+import { GWYH_VISITOR } from '../../../lib/runtime/index.js';
 import { internalsOf, logOf } from '../../../lib/runtime/node-internals.js';
 
 function createMock(own = {}) {
@@ -57,4 +58,20 @@ it('a mock hears of missed events, and reports members that leave', () => {
   internals.onLeave(onLeave);
   events.emit('left', { id: 'a' });
   expect([mock.reportMissed.mock.calls, onLeave.mock.calls]).toEqual([[['info']], [['a']]]);
+});
+
+it("a mock's join follows its readiness and its members, without tools", () => {
+  const members = [];
+  const { mock, events, internals } = createMock({ isReady: true, members: () => members });
+  const stageAfter = (event, change) => (change(), events.emit(event, members[0]), internals.joinState.stage);
+  expect(internals.joinState.stage).toBe('visited');
+  expect([
+    stageAfter('up', () => members.push({ id: 'a', tags: {} })),
+    stageAfter('tags', () => {}),
+    stageAfter('tags', () => (members[0].tags = { [GWYH_VISITOR]: '' })),
+    stageAfter('up', () => members.push({ id: 'b', tags: {} })),
+    stageAfter('unready', () => (mock.isReady = false)),
+    stageAfter('ready', () => (mock.isReady = true)),
+    stageAfter('down', () => members.pop()),
+  ]).toEqual(['joined', 'joined', 'visited', 'joined', 'isolated', 'joined', 'isolated']);
 });

@@ -169,3 +169,19 @@ it('a UDP socket that moved gets what is sent to its new port', async () => {
   await socket.close();
   expect(received).toBe(1);
 });
+
+it('a socket moves only once its queue is empty, logs that, and then reports the errors of both ports', async () => {
+  const [lines, listeners] = [[], []];
+  const bind = network.bind.bind(network);
+  network.bind = async (...args) => Object.assign(await bind(...args), { onError: each => listeners.push(each) });
+  const first = await network.bind({ ...HOME, port: 7_000 }, () => {});
+  const queuedBytes = vi.spyOn(first, 'queuedBytes', 'get').mockReturnValue(1);
+  const socket = new FallbackSocket(network, { log: line => lines.push(line) }, HOME, first, logger.log, () => 0);
+  socket.onError(logger.error);
+  await network.run(5_000);
+  expect([socket.address.port, lines]).toEqual([7_000, []]);
+  queuedBytes.mockRestore();
+  await network.run(3_000);
+  expect(lines).toEqual(['Node 127.0.0.1:7000 moved to 127.0.0.1:6969, which became free.']);
+  expect(listeners).toEqual([logger.error, logger.error]);
+});

@@ -23,3 +23,12 @@ it.runIf(HAS_OFFLOAD)('offload stays off if the kernel does not split a run into
   });
   expect(await offloadSupport()).toBe('the kernel did not pass a test');
 });
+
+it.runIf(HAS_OFFLOAD).each([
+  ['bun', () => import('../../../../lib/runtime/network/offload-support.js?bun')],
+  ['deno', () => import('../../../../lib/runtime/network/offload-support.js?deno')],
+])('offload stays off on %s', async (runtime, load) => {
+  const { offloadSupport } = await load();
+  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, [runtime]: '1' });
+  expect(await offloadSupport()).toBe('it needs Node.js');
+});

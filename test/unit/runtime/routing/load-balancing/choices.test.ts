@@ -68,6 +68,7 @@ it.each([
     'C',
   ],
   ['nothing if the own one was slow only under a queue', { a: { ms: 900, depth: 10 }, B: {} }, 'a'],
+  ['nothing because it has failed quickly', { a: { ms: 150 }, B: { errors: 9 }, C: {} }, 'a'],
   ['nothing of a burst of 127', { a: { open: 127 }, B: {} }, 'a'],
   ['the rest of a longer burst', { a: { open: 128 }, B: {} }, 'B'],
   ['no more of it than the own one', { a: { open: 128 }, B: { open: 128 } }, 'a'],
