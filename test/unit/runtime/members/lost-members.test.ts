@@ -237,3 +237,92 @@ it('counts a replica whose service becomes known after its join', () => {
   lost.ignore('c');
   expect(pass(1)).toEqual(['a']);
 });
+
+it('lists the missing members, latest first, and counts those that remain', () => {
+  expect(lost.remaining).toBe(2);
+  change('down', 'a');
+  pass(10);
+  change('down', 'b');
+  expect([lost.remaining, lost.missing.map(({ name }) => name)]).toEqual([0, ['b', 'a']]);
+  expect([lost.since(310_000), lost.since(310_001)]).toEqual([['b'], []]);
+  change('up', 'a');
+  expect([lost.isMissing('a'), lost.isMissing('b'), lost.since(0), lost.remaining]).toEqual([false, true, ['b'], 1]);
+});
+
+it('counts a member that is first heard of as a suspect, but none that has departed', () => {
+  change('suspect', 'c');
+  expect(lost.remaining).toBe(3);
+  change('left', 'a');
+  lost.recount(members.get('a'));
+  expect(lost.remaining).toBe(2);
+});
+
+it.each([
+  ['another member has its address', 'b'],
+  ['this node has its address', 'self'],
+])('a member is not missing if %s when it goes down', (_name, address) => {
+  change('up', 'c', { endpoint: endpointOf(address) });
+  change('down', 'c');
+  expect([lost.isMissing('c'), pass(14), pass(1)]).toEqual([false, ['c'], []]);
+});
+
+it('a suspect at the address of a lost member ends the loss only once it answers', () => {
+  change('down', 'a');
+  change('suspect', 'c', { endpoint: endpointOf('a') });
+  expect(lost.isMissing('a')).toBe(true);
+  change('up', 'c');
+  expect(lost.isMissing('a')).toBe(false);
+});
+
+it('a lost member that is heard of as a suspect stays missing, until its hour has passed', () => {
+  change('down', 'a');
+  change('up', 'c');
+  expect(pass(100)).toEqual([]);
+  change('suspect', 'a');
+  expect([pass(3_499), pass(1)]).toEqual([['a'], []]);
+});
+
+it.each([{ zone: 'b' }, { service: 'billing' }])('a member with %j replaces no lost replica', fields => {
+  change('down', 'a');
+  change('up', 'c', fields);
+  expect(pass(100)).toEqual(['a']);
+});
+
+it('a replaced member is missing again when its service shrinks', () => {
+  change('down', 'a');
+  change('up', 'c');
+  expect([pass(59), pass(1)]).toEqual([['a'], []]);
+  change('left', 'c');
+  expect([pass(59), pass(1)]).toEqual([[], ['a']]);
+});
+
+it('a lost member that returns does not replace one that was lost much later', () => {
+  change('down', 'a');
+  pass(100);
+  change('down', 'b');
+  pass(100);
+  change('up', 'a');
+  expect(pass(100)).toEqual(['b']);
+});
+
+it('the size of one service does not count for a loss of another', () => {
+  change('up', 'c', { service: 'billing' });
+  pass(100);
+  change('down', 'a');
+  change('down', 'c');
+  change('up', 'd', { service: 'billing' });
+  expect(pass(100)).toEqual(['a']);
+});
+
+it.each([
+  ['counts from the suspicion', false, []],
+  ['does not count from a refuted suspicion', true, ['a']],
+])('the failure that a new replica replaces %s', (_name, isRefuted, expected) => {
+  change('suspect', 'a');
+  if (isRefuted) change('up', 'a');
+  pass(1);
+  change('up', 'c');
+  pass(100);
+  change('down', 'a');
+  expect(pass(100)).toEqual(expected);
+});
