@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { findApplication } from '../../../../lib/runtime/config/application.js';
 import { GwyhNode } from '../../../../lib/runtime/index.js';
 
@@ -58,4 +58,20 @@ it('a node describes itself without configuration', () => {
 
 it.each([7, 'a\nb', 'a'.repeat(215)])('refuses the service name %#', service => {
   expect(() => new GwyhNode({ service })).toThrow(/"service".*1 to 214 bytes/);
+});
+
+it('an application has no script under `node --eval`, and finds the index of a folder', () => {
+  writeFileSync(join(root, 'broken/index.js'), '');
+  const scripts = [undefined, join(root, 'broken'), join(root, 'gone.js')];
+  expect(scripts.map(script => findApplication(script, root).script)).toEqual([
+    '',
+    'broken/index.js',
+    expect.stringContaining('gone.js'),
+  ]);
+});
+
+it('an application has no version if its package.json gives no text', () => {
+  writeFileSync(join(root, 'apps/package.json'), '{ "name": "apps", "version": 1 }');
+  onTestFinished(() => rmSync(join(root, 'apps/package.json')));
+  expect(findApplication(undefined, join(root, 'apps'))).toEqual({ name: 'apps', script: '' });
 });

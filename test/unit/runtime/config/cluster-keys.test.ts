@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
-import { makeKeyring } from '../../../../lib/runtime/config/cluster-keys.js';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { sodium } from '../../../../lib/engine/index.js';
+import { describeKeys, makeKeyring } from '../../../../lib/runtime/config/cluster-keys.js';
 
 const RAW = Buffer.alloc(32, 0xab);
 
@@ -33,5 +34,39 @@ describe('a keyring', () => {
     const [keyless] = await idsOf('a', undefined);
     expect(keyless).toMatch(/^[0-9a-f]{16}$/);
     expect(await idsOf('a', [`hex:${RAW.toString('hex')}`])).not.toContain(keyless);
+  });
+});
+
+it.each([
+  [[], 'no keys (loopback only)'],
+  [['a'], 'key fingerprint a'],
+  [['a', 'b', 'c'], 'key fingerprint a (also accepted: b, c)'],
+])('the fingerprints %j are logged as "%s"', (fingerprints, text) => {
+  expect(describeKeys(fingerprints)).toBe(text);
+});
+
+describe('a passphrase', () => {
+  let derive;
+  beforeEach(() => void (derive = vi.spyOn(sodium, 'crypto_pwhash_async').mockResolvedValue()));
+  afterEach(() => derive.mockRestore());
+
+  const derived = async (cluster, passphrase = 'a mocked ﬁrst passphrase') => {
+    derive.mockClear();
+    await makeKeyring(cluster, [passphrase]);
+    return derive.mock.calls.map(([, password]) => String(password));
+  };
+
+  it('is normalized, and derived once for each cluster until 64 others have followed', async () => {
+    expect([await derived('a'), (await derived('b')).length]).toEqual([['a mocked first passphrase'], 1]);
+    expect(await derived('b')).toEqual([]);
+    for (let i = 0; i < 64; i++) await derived('b', `mocked passphrase ${i}`);
+    expect(await derived('b')).toHaveLength(1);
+  });
+
+  it('that cannot be derived names the memory that it needs, and is tried again', async () => {
+    derive.mockRejectedValueOnce(new Error('status: -1'));
+    const keys = ['a mocked second passphrase'];
+    await expect(makeKeyring('a', keys)).rejects.toThrow(/"keys" is invalid.*256 MiB/);
+    expect((await makeKeyring('a', keys)).keys).toHaveLength(1);
   });
 });

@@ -1,8 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { KeyFileWatcher } from '../../../../lib/runtime/config/key-file-watcher.js';
+import { Secret } from '../../../../lib/runtime/config/secret.js';
 import { secretVolume } from '../../../support/secret-volume.js';
 
 const [OLD, NEW] = ['a', 'b'].map(digit => `hex:${digit.repeat(64)}`);
@@ -24,7 +26,7 @@ function watch() {
       await new Promise(resolve => (onScheduled = resolve));
     }
   };
-  return { ...volume, watcher, poll, rotations: rotate.mock.calls, warnings: logger.warn.mock.calls };
+  return { ...volume, watcher, poll, rotate, rotations: rotate.mock.calls, warnings: logger.warn.mock.calls };
 }
 
 it('applies a symlink swap once, and does not expose the keys', async () => {
@@ -77,4 +79,59 @@ it('does not watch a file that another source overrides', () => {
   const logger = { log() {}, warn() {}, error() {} };
   expect(resolveSettings({ keys: [OLD] }, { GWYH_KEYS_FILE: 'keys' }).keyFile).toBeUndefined();
   expect(resolveSettings({ logger }, { GWYH_KEYS: OLD, GWYH_KEYS_FILE: 'keys' }).keyFile).toBeUndefined();
+});
+
+it('reports a failed rotation, and tries the same keys again after the next change', async () => {
+  const { update, poll, rotate, rotations, warnings, watcher } = watch();
+  rotate.mockRejectedValueOnce(new Error('Out of memory.'));
+  update(`${OLD}\n${NEW}`);
+  await poll(3);
+  expect([watcher.isInvalid, warnings]).toEqual([true, [[expect.stringContaining('stay in use. Out of memory.')]]]);
+  for (const content of [OLD, `${OLD}\n${NEW}`, OLD]) {
+    update(content);
+    await poll(2);
+  }
+  expect(rotations.flat()).toEqual([[OLD, NEW], [OLD, NEW], [OLD]]);
+});
+
+/** `tick()` begins the read that is due. */
+function watchWith(rotate) {
+  const { path, update } = secretVolume(OLD);
+  const [timers, warnings] = [new Map(), []];
+  const schedule = (at, callback) => {
+    timers.set(callback, at);
+    return () => timers.delete(callback);
+  };
+  const settings = { keys: new Secret([OLD]), logger: { warn: code => warnings.push(code) } };
+  const watcher = new KeyFileWatcher(path, { ...settings, network: { now: () => 5, schedule } }, rotate);
+  update(`${OLD}\n${NEW}`);
+  const tick = () => {
+    const [callback] = timers.keys();
+    timers.clear();
+    callback();
+  };
+  return { watcher, timers, warnings, tick };
+}
+
+describe('a stopped watcher', () => {
+  it('cancels its next read', () => {
+    const { watcher, timers } = watchWith(async () => {});
+    expect([...timers.values()]).toEqual([1_005]);
+    watcher.stop();
+    expect(timers.size).toBe(0);
+  });
+
+  it('neither warns of a rotation that fails meanwhile, nor reads again', async () => {
+    let fail;
+    const { watcher, timers, warnings, tick } = watchWith(() => new Promise((_, reject) => (fail = reject)));
+    tick();
+    while (timers.size === 0) await setImmediate();
+    tick();
+    const isRotating = () => fail !== undefined;
+    while (!isRotating()) await setImmediate();
+    watcher.stop();
+    fail(new Error('The node is closed.'));
+    await setImmediate();
+    expect([warnings, timers.size]).toEqual([[], 0]);
+  });
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { Log } from '../../../../lib/runtime/base/log.js';
-import { parseKeys, resolveKeys } from '../../../../lib/runtime/config/key-sources.js';
+import { keyFilePath, parseKeys, reloadKeyFile, resolveKeys } from '../../../../lib/runtime/config/key-sources.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { MemoryLogger } from '../../nest/memory-logger.js';
 
@@ -103,3 +103,30 @@ it.each(['GWYH_KEYS_FILE', 'GWYH_ZONE', 'GWYH_PEERS', 'GWYH_STRATEGY'])(
     expect(error).not.toContain(DIGITS);
   },
 );
+
+it('a key file may be big-endian UTF-16, have 65,536 bytes, and be named in quotes', () => {
+  expect(fromFile(Buffer.from(`\uFEFF${A}`, 'utf16le').swap16())).toEqual([A]);
+  expect(fromFile(A.padEnd(65_536))).toEqual([A]);
+  const GWYH_KEYS_FILE = `"${join(directory, 'keys')}"`;
+  expect(fromVariables({ GWYH_KEYS_FILE })).toEqual([A]);
+  expect(keyFilePath(null, { GWYH_KEYS_FILE, GWYH_KEYS: ' ' })).toBe(join(directory, 'keys'));
+});
+
+it('a reload reports a folder, and does not repeat the warnings of the start', async () => {
+  await expect(reloadKeyFile(directory)).rejects.toThrow('EISDIR');
+  fromFile('undefined');
+  expect([await reloadKeyFile(join(directory, 'keys')), logger.lines.length]).toEqual([['undefined'], 1]);
+});
+
+it.each([
+  ['$KEY', 'the key looks like a placeholder'],
+  ['seven77', 'the key is too short'],
+  [`${A},hex:00`, '64 hex digits'],
+])('the entry %j is refused with its cause', (entry, cause) => {
+  expect(() => parseKeys([entry], new Log(logger, []))).toThrow(cause);
+});
+
+it.each([`key=hex:${DIGITS}`, 'HEX:1234'])('the passphrase %j is taken for a misspelled raw key', entry => {
+  parseKeys([entry], new Log(logger, []));
+  expect(logger.lines).toEqual([expect.stringContaining('does not start with lowercase')]);
+});
