@@ -145,6 +145,7 @@ export class GwyhServiceClient<Events = unknown, Requests = unknown> extends Cli
     (this as unknown as { onDispatchHook?: (packet: Packet) => void }).onDispatchHook?.(packet);
     if (packet.metadata === undefined) return [packet.pattern, packet.data];
     const record = packet.data instanceof GwyhRecord ? packet.data : new GwyhRecord(packet.data);
-    return [packet.pattern, new GwyhRecord(record.data, mergeMetadata(packet.metadata, record.headers), record.zones)];
+    const headers = mergeMetadata(packet.metadata, record.headers);
+    return [packet.pattern, new GwyhRecord(record.data, headers, record.zones, record.orderingKey)];
   }
 }

@@ -48,6 +48,17 @@ describe('a client for one service', () => {
         null,
       ]);
   });
+
+  it.runIf(HAS_DISPATCH_HOOK)("keeps a record's ordering key when its hook adds metadata", async () => {
+    const keys = [];
+    const { cluster, client } = await startPair(server =>
+      server.addHandler('a', (_, context) => keys.push(context.getKey()), true),
+    );
+    const shop = client.forService('shop', { confirm: true });
+    shop.setOnDispatchHook(packet => (packet.metadata = { tenant: '1' }));
+    await cluster.outcome(lastValueFrom(shop.emit('a', new GwyhRecordBuilder(1).setKey('order-7').build())));
+    expect(keys).toEqual(['order-7']);
+  });
 });
 
 it.each([
