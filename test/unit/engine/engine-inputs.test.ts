@@ -455,3 +455,78 @@ describe('a cluster', () => {
     expect(helper.engine.metrics().favours).toBe(0);
   });
 });
+
+describe('a member', () => {
+  it.each([
+    [true, true],
+    [false, false],
+  ])(
+    'that has stalled for a second, and may announce itself (%s), raises its incarnation: %s',
+    (mayAnnounce, isRaised) => {
+      const { cluster, first, second } = pair();
+      cluster.advance(5_100);
+      const { incarnation } = second.engine.member(first.id);
+      call(first, 'timeout', 1_000, () => mayAnnounce);
+      cluster.advance(5);
+      expect(second.engine.member(first.id).incarnation > incarnation).toBe(isRaised);
+    },
+  );
+
+  it('that skips a sequence makes the other raise `missed`', () => {
+    const { cluster, first, second } = pair();
+    call(first, 'skipSequence');
+    cluster.network.advanceUntil(() => eventsOf(second, 'missed').length > 0, 15_000);
+    expect(eventsOf(second, 'missed')).toMatchObject([{ origin: { id: first.id } }]);
+  });
+
+  it('is silent, with only a probe queued, when its messages are abandoned', () => {
+    const { first, second } = pair();
+    call(first, 'send', second.id, { ...MESSAGE, body: new Uint8Array(500) });
+    call(first, 'abandon', second.id);
+    expect(first.engine.unicast.queuedFor(second.id)).toBe(11);
+  });
+
+  it('that has lost its last peer dials its seed within a second, even at an address that was not vacated', () => {
+    const cluster = new VirtualCluster(NEAR);
+    const [first, second] = [cluster.add({ advertised: ELSEWHERE }), cluster.add()];
+    cluster.advance(3_000);
+    first.leave();
+    const dialled = [];
+    cluster.network.onDatagram = (_from, to) => dialled.push(to.address);
+    cluster.advance(1_100);
+    expect([dialled.includes(first.endpoint.address), second.engine.peerCount]).toEqual([true, 0]);
+  });
+
+  it('that another node suspects is pinged at once', () => {
+    const cluster = startCluster(3, NEAR);
+    const [teller, node, suspect] = cluster.nodes;
+    cluster.advance(100);
+    suspect.pause();
+    const { incarnation } = node.engine.member(suspect.id);
+    sendRaw(
+      teller,
+      node,
+      pack([
+        Frame.membershipUpdates,
+        [nodeIdToBytes(suspect.id), incarnation, 1, null, 'default', nodeIdToBytes(teller.id)],
+      ]),
+    );
+    expect(node.engine.peer(suspect.id).heartbeat.sentAt).toBe(node.now);
+  });
+
+  it('that is an observer is remembered as one, and is no feed', () => {
+    const cluster = new VirtualCluster(NEAR);
+    const [first, observer] = [cluster.add(), cluster.add({ isObserver: true })];
+    cluster.advance(100);
+    expect([first.engine.member(observer.id).history.isObserver, first.engine.peer(observer.id).roles.isFeed]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  it('has its round trip remembered from the heartbeats', () => {
+    const { cluster, first, second } = pair();
+    cluster.advance(3_000);
+    expect(first.engine.member(second.id).roundTripMs).toBeCloseTo(2, 6);
+  });
+});

@@ -519,3 +519,85 @@ describe('a CUBIC window', () => {
     expect(window.bytes).toBeCloseTo(11_500, 3);
   });
 });
+
+describe('a cut', () => {
+  it.each([
+    [{ missing: 90, arrivalRate: 100 }, 'start', 125],
+    [{ missing: 90, arrivalRate: 100, queueMs: 9 }, 'drain', 85],
+  ])('in start-up is an outage only without a queue: %j leads to %s at %i', (round, mode, rate) => {
+    rounds(1, round);
+    expect(state()).toEqual([mode, near(rate)]);
+  });
+
+  it('is not followed by start-up because little arrives without loss', () => {
+    drain();
+    rounds(1, { arrivalRate: 50 });
+    expect(state()).toEqual(['steady', near(950)]);
+  });
+
+  it('does not go below the min rate', () => {
+    rounds(1, { queueMs: 30, arrivalRate: 1, missing: 40 });
+    expect(control.rate).toBe(2.4);
+  });
+
+  it('is not limited by an earlier round that was no rate sample', () => {
+    steady();
+    rounds(1, { queueMs: 30, isRateSample: false });
+    rounds(1, { queueMs: 30, arrivalRate: 400 });
+    expect(state()).toEqual(['drain', near(0.85 * 400)]);
+  });
+
+  it('lets growth begin with single steps again', () => {
+    steady();
+    rounds(16);
+    rounds(1, { queueMs: 30, missing: 3 });
+    rounds(1);
+    control.rate = 1_000;
+    expect(step()).toBeCloseTo(growth(1_000), 6);
+  });
+
+  it('is not compared with one from before an idle time', () => {
+    drain();
+    control.onIdle(5_000, now);
+    rounds(1, { isLimited: false });
+    rounds(1, { queueMs: 30, arrivalRate: 500 });
+    control.onPause();
+    expect(control.rate).toBeCloseTo(0.95 * 500, 6);
+  });
+});
+
+describe('on a path that drops early and loses 20 % anyway', () => {
+  beforeEach(() => {
+    dropEarly();
+    rounds(5, { missing: 20, ms: 1_000 });
+  });
+
+  it.each([
+    [40, 20],
+    [20, 10],
+  ])('the eighth round of %i datagrams grows by %i from 1,000', (sent, increase) => {
+    rounds(7, { sent, missing: sent / 5 });
+    control.rate = 1_000;
+    expect(step({ sent, missing: sent / 5 })).toBeCloseTo(increase, 6);
+  });
+
+  it('a cut without a rate sample goes by the share that is missing beyond that', () => {
+    control.rate = 1_000;
+    rounds(1, { queueMs: 30, missing: 48, isRateSample: false });
+    expect(state()).toEqual(['drain', near((0.85 * 520) / 0.8)]);
+  });
+
+  it('a cut without further loss is limited by the last arrivals, with that loss added', () => {
+    control.rate = 1_000;
+    rounds(1, { queueMs: 30, missing: 20, arrivalRate: 800 });
+    rounds(1, { queueMs: 30, missing: 20, arrivalRate: 200 });
+    expect(state()).toEqual(['drain', near(0.85 * 850)]);
+  });
+
+  it('a probe does not restore the rate when yet more loss stays', () => {
+    rounds(1, { queueMs: 30, missing: 20 });
+    control.rate = 1_000;
+    rounds(5, { sent: 1_000, missing: 400, ms: 2_500, queueMs: 0, isRateSample: false });
+    expect([...state(), control.pathLoss]).toEqual(['steady', near(300), 0.4]);
+  });
+});

@@ -208,6 +208,99 @@ describe('a flow', () => {
     expect(onRound).toHaveBeenCalledTimes(count);
   });
 
+  it('is not quiet while data waits for the rate', () => {
+    start({ ms: 10_000 });
+    send(0);
+    flow.sent(1, counter++, 1_200, true, 0);
+    expect([flow.readyAt(0) > 400, flow.isQuiet(400)]).toEqual([true, false]);
+  });
+
+  it('does not pace control frames', () => {
+    send(0, 1);
+    for (let i = 0; i < 20; i++) flow.sent(1, counter++, 600, false, 0);
+    expect(send(0)).toBe(9);
+  });
+
+  it('on a fast link saves up a burst of 4 ms', () => {
+    send(0, 1);
+    flow.control.onRound = () => (flow.control.rate = 6_000);
+    report(40);
+    expect([send(45), flow.rate]).toEqual([20, 6_000]);
+  });
+
+  it.each([
+    [false, 5, [0, 0, 0]],
+    [true, 2, [0, 20 - 8, 40 - 8]],
+  ])(
+    'on a path that drops early (%s) sends %i datagrams after a stall, and its rounds skip %j ms',
+    (dropsEarly, count, ms) => {
+      const skipped = [];
+      flow.control.onRound = ({ skippedMs }) => skipped.push(Math.round(skippedMs));
+      send(0, 1);
+      flow.control.dropsEarly = dropsEarly;
+      report(40);
+      send(40);
+      expect(send(60)).toBe(count);
+      report(100);
+      flow.sent(1, counter++, 60, false, 100);
+      report(140);
+      expect(skipped).toEqual(ms);
+    },
+  );
+
+  it.each([
+    [1_000, false],
+    [100_000, true],
+  ])('that its window has blocked, at the rate %i, stops raising that: %s', (rate, isHeld) => {
+    send(0, 1);
+    report(40, { window: 1 });
+    flow.control.rate = rate;
+    flow.control.onRound = () => (flow.control.rate = 2 * rate);
+    for (let i = 0; i < 60; i++) flow.sent(1, counter++, 1_200, false, 40);
+    flow.readyAt(41);
+    report(80);
+    expect(flow.rate).toBe(isHeld ? rate : 2 * rate);
+  });
+
+  it('measures no arrival rate across a pause', () => {
+    send(0, 1);
+    report(40);
+    send(1_000, 10);
+    report(1_040);
+    expect(flow.path.arrivalRate).toBe(300);
+  });
+
+  it('goes on at its old rate at once when a stall has caused the report timeout', () => {
+    const since = block();
+    for (let now = since; now < since + 1_100; now += 30) flow.readyAt(now);
+    flow.control.onRound = () => {};
+    flow.onReport(1, { counter: counter - 1, received: counter, arrivedAt: 120, window: 1e7 }, 1, 1_200, 1_060);
+    send(1_200);
+    expect(flow.rate).toBe(300);
+  });
+
+  it.each([
+    [false, true],
+    [true, false],
+  ])('whose queue has run empty meanwhile (%s) has a backlog after a second: %s', (hasRunEmpty, isBacklogged) => {
+    const onRound = vi.spyOn(flow.control, 'onRound');
+    for (let now = 0; now <= 1_000; now += 40) {
+      send(now, 1);
+      flow.shouldRequestReport(now, hasRunEmpty);
+      report(now + 40);
+    }
+    expect(onRound.mock.lastCall[0].isBacklogged).toBe(isBacklogged);
+  });
+
+  it('on loopback never starts a rate', () => {
+    start({ isPaced: false });
+    for (const now of [0, 40]) {
+      send(now, 10);
+      report(now + 40);
+    }
+    expect(flow.control.rate).toBe(0);
+  });
+
   describe('describes a round', () => {
     it.each([
       ['is held back all the time', () => true, true, true],

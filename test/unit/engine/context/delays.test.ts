@@ -182,3 +182,40 @@ it('a released broadcast keeps no bytes, and its copy only the payload', () => {
   expect([event.bytes.length, event.start, event.end, ...event.payload]).toEqual([0, 0, 0]);
   expect([copy.bytes.buffer.byteLength, ...copy.payload]).toEqual([2, 3, 4]);
 });
+
+describe('a node', () => {
+  it('is starved by input that it cannot read up, even if its timers are on time', () => {
+    const { ownDelay } = new EngineContext({ id: 'self' });
+    for (let i = 0; i < 2; i++) ownDelay.woke(0, 2_000, 0);
+    expect([ownDelay.isStarved, ownDelay.excuseMs(0)]).toEqual([true, 0]);
+  });
+
+  it('stays at the first level of pressure for 5 s after it was starved', () => {
+    const { ownDelay, pressure } = new EngineContext({ id: 'self' });
+    for (const lateMs of [250, 250, 0, 0, 0, 0, 0]) ownDelay.woke(lateMs, 0, 10_000);
+    expect([14_999, 15_000].map(now => (ownDelay.woke(0, 0, now), pressure.level(now)))).toEqual([1, 0]);
+  });
+
+  it('announces no delay once its timers are on time, whatever its last answers took', () => {
+    const { ownDelay } = swamped(3_000);
+    for (let i = 0; i < 20; i++) ownDelay.woke(0, 0, 0);
+    expect(ownDelay.seconds).toBe(0);
+  });
+
+  it.each([
+    [5_999, true],
+    [6_000, false],
+  ])('that announces 6 s takes a gap of %i ms in its input for part of its backlog: %s', (gapMs, isBacklog) => {
+    const { ownDelay } = swamped(3_000);
+    ownDelay.recordInput(gapMs);
+    expect(ownDelay.seconds).toBe(isBacklog ? 6 : 0);
+  });
+
+  it('is no longer behind once its window has recovered, and a later overload cuts the recovered window', () => {
+    const { overload } = new EngineContext({ id: 'self' });
+    overload.waited(50, 0);
+    expect([overload.isBehind(499), overload.isBehind(500)]).toEqual([true, false]);
+    overload.waited(50, 1_000);
+    expect(overload.windowRatio(1_000)).toBe(0.5);
+  });
+});

@@ -278,3 +278,65 @@ describe('a request for members', () => {
     expect(deadline()).toBe(Infinity);
   });
 });
+
+const merge = (number, state, fields = {}) =>
+  membership.table.merge(
+    { id: idOf(number), incarnation: 1, state, endpoint: endpointOf(number), zone: 'here', ...fields },
+    0,
+  );
+
+describe('the member table', () => {
+  it('finds a member only at its latest address, and not after it was forgotten', () => {
+    const found = () => [1, 9].map(at => membership.table.hasEndpoint(endpointOf(at)));
+    merge(1, 'up');
+    merge(1, 'up', { incarnation: 2, endpoint: endpointOf(9) });
+    expect(found()).toEqual([false, true]);
+    membership.table.forget(memberOf(1));
+    expect(found()).toEqual([false, false]);
+  });
+
+  it('tells its watchers of a change of zone, but not of a suspicion', () => {
+    const told = [];
+    membership.table.watch({
+      added: ({ zone }) => told.push(`+${zone}`),
+      removed: ({ zone }) => told.push(`-${zone}`),
+    });
+    merge(1, 'up');
+    merge(1, 'suspect');
+    merge(1, 'up', { incarnation: 2, zone: 'there' });
+    expect(told).toEqual(['+here', '-here', '+there']);
+  });
+
+  it.each([
+    ['up', 2, 'up', 'stale'],
+    ['down', 1, 'suspect', 'known'],
+    ['left', 1, 'suspect', 'stale'],
+  ])('that holds %s at incarnation %i takes %s at 1 for %s', (held, incarnation, state, result) => {
+    merge(1, held, { incarnation });
+    expect(merge(1, state)).toBe(result);
+  });
+});
+
+describe('membership updates', () => {
+  it('are sent less often when there are many, and wake the node for the remaining links', () => {
+    const [from] = range(1, 6).map(number => connect(number, { isSubscriber: true }));
+    membership.updates.sendPending(0);
+    for (const number of range(0x100, 150)) hear(from, number, { now: 5_000 });
+    membership.updates.sendPending(5_000);
+    expect(lab.context.timers.deadline()).toBe(5_000 + 2 * 150);
+  });
+
+  it('keep a renewed one beyond the time of the older ones', () => {
+    const [from, link] = [1, 2].map(number => connect(number, { isSubscriber: true }));
+    for (const number of [10, 11]) hear(from, number);
+    hear(from, 10, { incarnation: 2, now: 4_000 });
+    membership.updates.piggyback(link, 5_000);
+    expect(recordsTo(link)).toEqual([[10, 'up']]);
+  });
+
+  it('report a suspect once, however its incarnation grows', () => {
+    const from = connect(1);
+    for (const incarnation of [1, 2]) hear(from, 10, { state: 'suspect', incarnation });
+    expect(lab.context.events.toArray().map(({ type }) => type)).toEqual(['up', 'suspect']);
+  });
+});

@@ -63,7 +63,7 @@ describe('a silent member', () => {
     ['it answers a Hello but not its session', () => [link(0x10), (handshakes.isAnsweredSince = () => true)], 0, 1],
   ])('is probed unless its silence is explained or settled: %s', (_, prepare, now, inquiries) => {
     prepare();
-    liveness.silent(idOf(0x10), 0, now);
+    liveness.silent(idOf(0x10), 100, 100 + now);
     expect(liveness.metrics).toEqual({ inquiries, favours: 0 });
   });
 
@@ -126,8 +126,8 @@ describe('a new suspect', () => {
     [750, [0x20]],
     [751, [0x20, 0x10, 0x30]],
   ])('whose links were heard %i ms ago has these pinged: %j', (now, expected) => {
-    for (const number of [0x10, 0x20, 0x30, 0x40]) link(number);
-    suspect(0x20, now);
+    for (const number of [0x10, 0x20, 0x30, 0x40]) link(number, 100);
+    suspect(0x20, 100 + now);
     expect([pings, liveness.metrics.inquiries]).toEqual([expected, 0]);
   });
 

@@ -79,8 +79,8 @@ describe('lost members', () => {
     [24 * HOUR, 0, []],
   ])('after %i ms, at the random byte %i, get the dials %j', (now, byte, expected) => {
     start(byte);
-    learn(11, 'down');
-    expect(round(now)).toEqual(expected);
+    learn(11, 'down', 20 * HOUR);
+    expect(round(20 * HOUR + now)).toEqual(expected);
   });
 
   it.each([
@@ -122,6 +122,12 @@ describe('a node without links', () => {
     expect(lostAt).toEqual([at]);
   });
 
+  it('dials eight members in each detection time', () => {
+    isolation.linksChanged(0);
+    lab.advanceTo(6_000);
+    expect(dialled).toHaveLength(16);
+  });
+
   it.each([0, 1_000])('has nothing to give up if its last member leaves at %i ms', at => {
     if (at > 0) isolation.linksChanged(0);
     learn(1, 'left', at);
@@ -132,7 +138,7 @@ describe('a node without links', () => {
     expect([lostAt, dialled]).toEqual([[], []]);
   });
 
-  it('that answer dials eight members in each detection time', () => {
+  it('that answer dials others once in each detection time', () => {
     expect([0, 2_999, 3_000].map(now => (isolation.linksSilent(now), dialled.length))).toEqual([8, 8, 16]);
   });
 });

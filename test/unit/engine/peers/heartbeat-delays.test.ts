@@ -187,3 +187,36 @@ describe('the next exchange', () => {
     expect(schedule.afterSending(peer, 0)).toBe(750 + 37.5 + extraMs);
   });
 });
+
+it('a peer is kept for a minute after it was last a link', () => {
+  receive(Role.feed);
+  lab.advanceTo(30_000);
+  const { linkedUntil } = peer.heartbeat;
+  receive(0, 30_000);
+  lab.advanceTo(60_000);
+  expect([linkedUntil > 20_000, lab.peers.size]).toEqual([true, 1]);
+  lab.advanceTo(90_000);
+  expect(lab.peers.size).toBe(0);
+});
+
+it('a heartbeat and a reply each take the pending membership updates along', () => {
+  const piggyback = vi.spyOn(listener.membership.updates, 'piggyback');
+  heartbeats.ping(peer, 1);
+  receive(0, 2);
+  expect(piggyback.mock.calls.map(([, now]) => now)).toEqual([1, 2]);
+});
+
+it.each([
+  [false, Role.ring],
+  [true, Role.feed | Role.ring],
+])('a claim to be the ring successor counts only for an admitted subscriber (observer: %s)', (isObserver, roles) => {
+  start({ isObserver });
+  receive(roles);
+  expect(peer.roles).toMatchObject({ isSubscriber: false, isRingSubscriber: false });
+});
+
+it('a malformed reply changes no role', () => {
+  receive(Role.feed);
+  reply('text', 1);
+  expect(peer.roles.isSubscriber).toBe(true);
+});

@@ -226,3 +226,30 @@ describe('the links', () => {
     expect(admitted.map(({ isAdmitted }) => isAdmitted)).toEqual([true, false, true]);
   });
 });
+
+describe('two sessions with one peer', () => {
+  it.each([
+    ['responder', 6_000, 'first'],
+    ['responder', 6_001, 'second'],
+    ['initiator', 5_000, 'second'],
+  ])(
+    'of which this node began the first at 5 s, and is the %s of one at %i ms, leave the %s in use',
+    (role, now, kept) => {
+      const peer = lab.meet(0x90, { now: 5_000 });
+      const sessions = { first: peer.current, second: lab.session(peer.id, now, role) };
+      lab.peers.attach(sessions.second, peer.endpoint, 'here', now);
+      expect(peer.current === sessions[kept]).toBe(true);
+      lab.peers.send(peer, Priority.control, new Uint8Array(1));
+      lab.peers.remove(peer);
+      expect([lab.sessions.size, peer.outbox.frames]).toEqual([0, 0]);
+    },
+  );
+});
+
+it('a peer is quiet only while nothing waits for it and its flow is at rest', () => {
+  const peer = lab.meet(1, { now: 5_000 });
+  peer.flow.sent(1, 0, 100, true, 5_000);
+  expect([peer.isQuiet(5_050), peer.isQuiet(5_200), peer.isSessionCertain(5_200)]).toEqual([false, true, true]);
+  lab.peers.send(peer, Priority.control, new Uint8Array(1));
+  expect(peer.isQuiet(5_200)).toBe(false);
+});

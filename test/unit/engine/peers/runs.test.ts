@@ -1,9 +1,12 @@
+import { decodeMulti } from '@msgpack/msgpack';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
+import { acceptResponse } from '../../../../lib/engine/peers/path-validation.js';
 import { ReceiverReports } from '../../../../lib/engine/peers/receiver-reports.js';
 import { Transmits } from '../../../../lib/engine/peers/transmits.js';
 import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { EngineLab, endpointOf, frameReader } from '../../../support/engine/engine-lab.js';
+import { pack } from '../../../support/engine/insider.js';
 
 let lab, transmits, peer, hellos;
 
@@ -194,4 +197,71 @@ describe('a receiver report', () => {
     for (const now of [100, 149, 150]) report(reports, peer, now);
     expect(onReport.mock.calls.map(([, , growthRatio]) => growthRatio)).toEqual([1 / 3, 1 / 3, 1]);
   });
+});
+
+/** The frames of each datagram that leaves. */
+function sealed() {
+  const plaintexts = [];
+  peer.current.seal = (datagram, length) => (plaintexts.push(datagram.slice(24, 24 + length)), datagram.length);
+  drain();
+  return plaintexts.map(bytes => [...decodeMulti(bytes)]);
+}
+
+describe('the plaintext', () => {
+  it('of a padded datagram ends with a padding frame', () => {
+    for (const size of [900, 800, 800]) lab.peers.send(peer, Priority.event, pack([99, new Uint8Array(size)]));
+    expect(sealed().map(frames => frames.map(([type]) => type))).toEqual([[99], [99, 0], [99]]);
+  });
+
+  it('of a size probe is a path challenge whose answer passes the size', () => {
+    peer.datagramSize.checkBase(0);
+    lab.advanceTo(0);
+    const [[[type, token]]] = sealed();
+    const moved = acceptResponse(peer, endpointOf(1), frameReader([10, token]).reader, 0);
+    lab.advanceTo(1_000);
+    expect([type, moved, peer.datagramSize.isChecking]).toEqual([9, undefined, false]);
+  });
+});
+
+it.each([
+  [['event', 'event'], [1_400]],
+  [
+    ['control', 'event'],
+    [712, 712],
+  ],
+  [
+    ['repair', 'event'],
+    [712, 712],
+  ],
+  [
+    ['unicast', 'unicast'],
+    [712, 712],
+  ],
+])('the frames %j share a datagram above the base size only if all are new broadcasts', (names, sizes) => {
+  Object.defineProperty(peer.datagramSize, 'bytes', { value: 1_452 });
+  for (const name of names) queue([712], Priority[name]);
+  expect(drain(false).flat()).toEqual(sizes);
+});
+
+it.each([
+  [15_999, [26, 500]],
+  [16_000, [502]],
+])('a report request at the rate %i leaves in datagrams of %j', (rate, sizes) => {
+  peer.flow.control.rate = rate;
+  vi.spyOn(peer.flow, 'shouldRequestReport').mockReturnValueOnce(true);
+  queue([500]);
+  expect(drain(false).flat()).toEqual(sizes);
+});
+
+it('lone frames go on in new memory when theirs is used up', () => {
+  for (let i = 0; i < 70; i++) transmits.sendAlone(peer, new Uint8Array(976), 0);
+  expect(drain().flat()).toEqual(Array(70).fill(1_000));
+});
+
+it('control frames do not wait for the timer of paced data', () => {
+  peer.flow.readyAt = () => 50;
+  queue([500]);
+  expect(drain()).toEqual([]);
+  queue([1_000, 1_000], Priority.control);
+  expect([drain(false).flat(), peer.isQuiet(0)]).toEqual([[1_000, 1_000], false]);
 });

@@ -28,8 +28,8 @@ beforeEach(() => start());
 function flush() {
   if (isActive) isActive = !connection.transmit(now);
   const encoded = alone.splice(0).map(bytes => [bytes, true]);
-  const outbox = isDraining ? member?.outbox : undefined;
-  while (outbox?.isEmpty === false) encoded.push([outbox.shift(Infinity, true), false]);
+  const waiting = isDraining && member ? member.outbox.frames : 0;
+  for (let i = 0; i < waiting; i++) encoded.push([member.outbox.shift(Infinity, true), false]);
   return encoded.flatMap(([bytes, isAlone]) =>
     [...decodeMulti(bytes)].map(([type, number, base, offset, data, mode = 0]) => {
       if (type === Frame.unicastAck) return { isAck: true, at: now - 10_000 };
@@ -65,10 +65,10 @@ function modeOf(fields = {}, size = 9) {
   return frames[0].mode;
 }
 
-function receive(ackMode) {
+function receive(ackMode, from = member) {
   const stream = new SendStream(1);
   stream.write(1, 0, new Uint8Array(1));
-  connection.receiveData(member, { ...stream.next(50, 0), ackMode }, now);
+  connection.receiveData(from, { ...stream.next(50, 0), ackMode }, now);
 }
 
 function idsOf(frames) {
@@ -569,5 +569,152 @@ describe('a relayed stream', () => {
   it('returns to the direct path with a new session', () => {
     connection.resume(member);
     expect(connection.selector.name).toBe('direct');
+  });
+});
+
+describe('a copy through a link', () => {
+  const SPREAD = 2;
+  const spread = () => lab.takeCopies().filter(([, flags]) => flags & SPREAD).length;
+
+  it.each([
+    ['event', 1_080, 1],
+    ['urgentEvent', 9, 1],
+    ['event', 1_081, 0],
+    ['call', 9, 0],
+  ])('is made without a session only for an event that fits a frame: %s of %i bytes', (content, size, count) => {
+    start({ hasSession: false });
+    lab.link(2);
+    send(size, { content });
+    expect(spread()).toBe(count);
+  });
+
+  it('follows an idle time only until the direct path has survived one as long', () => {
+    lab.link(2);
+    const counts = [14_000, 16_000, 17_000, 20_000].map(idleMs => {
+      member.lastReceivedAt = member.unicastAt = now;
+      wait(idleMs);
+      const [frame] = send(9, { content: 'event' });
+      wait(19);
+      ack(frame);
+      return spread();
+    });
+    expect(counts).toEqual([0, 1, 0, 1]);
+  });
+
+  it.each([
+    ['the path is calm', () => {}, 1],
+    ['this node has stalled', () => lab.context.overload.woke(100, now), 0],
+    ['the member has announced a delay', () => lab.context.memberDelays.record(MEMBER, 1, now), 0],
+  ])('seeks a shortcut for a call on a long path, unless either end is busy: %s', (_, prepare, count) => {
+    lab.link(2);
+    measure();
+    prepare();
+    send(9, { content: 'call' });
+    expect(lab.takeCopies()).toHaveLength(count);
+  });
+
+  it.each([
+    ['a report', undefined, false, 14_000, false],
+    ['a report after 15 s', undefined, false, 19_500, true],
+    ['a call', 'call', false, 2_000, true],
+    ['a report to a member that has needed a relay', undefined, true, 2_000, true],
+  ])('is sent late by a starved node, unless someone needs it: %s', (_, content, hasRelayed, ms, isSent) => {
+    const relay = lab.link(2);
+    starve();
+    if (hasRelayed) receive('normal', relay);
+    send(9, { content });
+    relay.outbox.clear();
+    wait(ms);
+    expect(relay.outbox.frames > 0).toBe(isSent);
+  });
+
+  it("waits for a swamped member's announced delay", () => {
+    lab.link(2);
+    lab.context.memberDelays.record(MEMBER, 12, now);
+    send();
+    expect([11_000, 10_000].map(ms => (wait(ms), lab.takeCopies().length > 0))).toEqual([false, true]);
+  });
+
+  it('takes the zone route again when a later session has ended too', () => {
+    start({ hasSession: false });
+    lab.zoneRoute.isOpen = true;
+    for (let i = 0; i < 11; i++) send(9, { content: 'event' });
+    connection.resume(lab.connect({ now }));
+    lab.peers.remove(lab.peers.get(MEMBER));
+    expect(lab.zoneRoute.sent.splice(0)).toHaveLength(10);
+    send(9, { content: 'event' });
+    expect(lab.zoneRoute.sent).not.toEqual([]);
+  });
+});
+
+describe('a connection', () => {
+  it('without a stream ignores acks and new sessions', () => {
+    connection.resume(member);
+    expect([ack({ number: 1, end: 21 }), connection.hasStream]).toEqual([[], false]);
+  });
+
+  it.each([
+    ['the second event on a lossy path', () => [lose(), modeOf({ content: 'event' })], 9, 'event', 'prompt'],
+    ['a report behind another on a lossy path', () => [lose(), send(), wait(5)], 9, undefined, 'normal'],
+    ['an urgent event of 16 KiB', measure, 16_384, 'urgentEvent', 'normal'],
+  ])('asks for prompt acks only for light traffic that needs them: %s', (_, prepare, size, content, mode) => {
+    prepare();
+    expect(send(size, { content })[0].mode).toBe(mode);
+  });
+
+  it.each([
+    ['urgentEvent', 20],
+    ['event', 240],
+  ])('that cannot pay for a loss probe retransmits an %s with a delayed ack after %i ms', (content, ms) => {
+    lab.budget.pay = () => false;
+    send(9, { content, ackDelay: 'delayed' });
+    expect(wait(300)[0].at).toBeCloseTo(ms, 6);
+  });
+
+  it('halves the frames in flight when one is overtaken during congestion', () => {
+    const frames = [1, 2, 3, 4, 5].flatMap(() => send());
+    congest();
+    ack({ number: 2, end: frames[0].base }, { ranges: [frames[0].end, frames[1].end] });
+    expect([wait(5), send()]).toEqual([[], []]);
+  });
+
+  it('takes neither a loss nor a pause from a frame that only its relayed successor has overtaken', () => {
+    const [first, second] = [...send(), ...send()];
+    wait(21);
+    ack({ number: 2, end: first.base }, { ranges: [first.end, second.end], lag: 2 });
+    wait(100);
+    expect([connection.lateAcks.hasRecentLoss(now), connection.lateAcks.allowanceMs(now)]).toEqual([false, 0]);
+  });
+
+  it('does not take a handshake for an answer while its session is certain', () => {
+    lab.isAnswering = () => true;
+    send();
+    wait(60);
+    expect(connection.path.state).toBe('silent');
+  });
+
+  it('takes one timeout on a relay for no silence, even without a session', () => {
+    const relay = lab.link(2);
+    ack(send()[0], {}, relay);
+    lab.peers.remove(member);
+    send();
+    wait(25);
+    expect(connection.path).toMatchObject({ retries: 1, state: 'responsive' });
+  });
+
+  it('does not wait for the ack of an abandoned stream in a severe shortage of CPU', () => {
+    lab.context.pressure.level = () => 4;
+    lab.context.memberDelays.record(MEMBER, 2, now);
+    send();
+    connection.abandon();
+    expect(send()).toHaveLength(1);
+  });
+
+  it('sends a waiting message right after a lone one', () => {
+    send(9, { ackDelay: 'delayed' });
+    queue(9, { ackDelay: 'delayed' });
+    queue(5_000, { ackDelay: 'delayed' });
+    expect(idsOf(flush())).toHaveLength(2);
+    expect(connection.queuedInLane(0)).toBe(0);
   });
 });

@@ -195,3 +195,24 @@ describe('a message queue', () => {
     ]);
   });
 });
+
+it('a retransmission counts from its own time, and the sizes of later frames are their own', () => {
+  send(3);
+  ack(1, 100);
+  stream.probe(2);
+  expect([stream.oldestBytes, stream.newlyLostBytes]).toEqual([100, 100]);
+  expect([rangeOf(stream.next(200, 70)), stream.oldestSentAt]).toEqual([[100, 300], 70]);
+});
+
+it('a frame that the receiver has discarded behind a gap is sent again', () => {
+  send(2);
+  ack(2, 0, [100, 200]);
+  ack(2, 100);
+  expect(rangeOf(stream.next(100, 0))).toEqual([100, 200]);
+});
+
+it('a long sample counts as twice the round trip of the link and 250 ms', () => {
+  send(1);
+  stream.onAck({ number: 1, offset: 100, ranges: [] }, 9_000, 400);
+  expect(stream.roundTrip.smoothedMs).toBe(1_050);
+});

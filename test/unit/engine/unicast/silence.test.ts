@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
 import { AckAllowance } from '../../../../lib/engine/unicast/ack-delay.js';
 import { LateAcks } from '../../../../lib/engine/unicast/late-acks.js';
+import { PathDelay } from '../../../../lib/engine/unicast/path-delay.js';
 import { PathMonitor } from '../../../../lib/engine/unicast/path-monitor.js';
 import { RetransmissionTimers } from '../../../../lib/engine/unicast/retransmission-timers.js';
 
@@ -73,8 +74,9 @@ describe('a path', () => {
     [false, { 1_000: true, 9_999: true }, 'silent'],
     [false, { 1_000: true, 10_000: true }, 'cut'],
   ])('with a session (%s) and the indirect probes %j is %s', (hasSession, results, state) => {
+    path.restart(700);
     path.fallSilent(hasSession);
-    for (const [at, isReached] of Object.entries(results)) path.probedIndirectly(isReached, Number(at));
+    for (const [ms, isReached] of Object.entries(results)) path.probedIndirectly(isReached, 700 + Number(ms));
     path.fallSilent(true);
     expect(path.state).toBe(state);
   });
@@ -238,4 +240,27 @@ describe('an ack allowance', () => {
     acks.request('deferred', 0, 0);
     expect([acks.skipDeferral(100, 500), acks.skipDeferral(100, 2_000)]).toEqual([500, 1_100]);
   });
+});
+
+it.each([
+  ['normal', 'deferred', 'normal'],
+  ['delayed', 'deferred', 'delayed'],
+])('a %s message in flight keeps a later %s one at %s, whatever the mode was', (inFlight, wanted, mode) => {
+  const acks = new AckAllowance();
+  acks.request('deferred', 0, 0);
+  acks.record(inFlight, 100);
+  acks.request(wanted, 0, 0);
+  expect(acks.mode).toBe(mode);
+});
+
+it('only the end of a deferral moves the start of a silence', () => {
+  const acks = new AckAllowance();
+  acks.request('delayed', 0, 0);
+  acks.request('normal', 0, 700);
+  expect(acks.skipDeferral(100, 900)).toBe(100);
+});
+
+it('the mean round trip of a path moves by an eighth with each sample', () => {
+  const delay = new PathDelay();
+  expect([40, 120].map(ms => (delay.sample(ms, 0), delay.meanMs))).toEqual([40, 50]);
 });

@@ -8,6 +8,7 @@ import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
+import { CREATED_AT, sessionPair } from '../../../support/engine/session-pair.js';
 
 const MEMBER = idOf(1);
 const CURRENT = Capability.unicast | Capability.fragments | Capability.relay;
@@ -113,6 +114,11 @@ describe('the queue for a member', () => {
     unicast.sendPending(1);
     expect([...alone, ...framesTo(member)]).toHaveLength(1);
   });
+});
+
+it('a probe opens a stream', () => {
+  unicast.probe(MEMBER, 0);
+  expect(unicast.queuedFor(MEMBER)).toBe(11);
 });
 
 describe('an abandoned stream', () => {
@@ -340,4 +346,43 @@ it.each([
 ])('keys for early data need a connection and a certain session: %s', (_, prepare, hasKeys) => {
   prepare();
   expect(unicast.early.canSend(MEMBER)).toBe(hasKeys);
+});
+
+describe('early data', () => {
+  const SENDER = 'b'.repeat(32);
+
+  /** Returns the frame as a datagram under the early keys that both ends have derived from their last session. */
+  function sealed(frame) {
+    const { initiator, responder } = sessionPair();
+    unicast.early.renew({ id: SENDER, current: initiator, attachedAt: CREATED_AT, supports: () => true });
+    const datagram = Uint8Array.of(...new Uint8Array(24), ...pack(frame));
+    responder.deriveEarly().seal(datagram, datagram.length - 24, CREATED_AT);
+    return datagram;
+  }
+
+  it.each([
+    ['up', dataFrame(), 1, 0],
+    ['left', dataFrame(), 0, 0],
+    ['up', [Frame.unicastAck, 1, 1, []], 0, 0],
+    ['up', [Frame.unicastData, 'text'], 0, 1],
+  ])('is delivered only if it is valid data of a live member (case %#)', (state, frame, delivered, malformed) => {
+    table.merge({ id: SENDER, incarnation: 1, state, endpoint: endpointOf(2), zone: 'there' }, 0);
+    const datagram = sealed(frame);
+    for (let i = 0; i < 2; i++) unicast.early.receive(datagram.slice(), CREATED_AT);
+    expect(events()).toHaveLength(delivered);
+    expect(lab.context.counters.drops).toMatchObject({ malformed, replayed: 1 });
+  });
+
+  it('leaves one timer however often its keys are renewed, and none when they are erased', () => {
+    const [datagram] = [sealed(dataFrame()), sealed(dataFrame())];
+    expect(lab.context.timers.size).toBe(1);
+    unicast.early.erase(SENDER);
+    expect([lab.context.timers.size, unicast.early.receive(datagram, CREATED_AT)]).toEqual([0, false]);
+  });
+
+  it('is unreadable once its keys are wiped', () => {
+    const datagram = sealed(dataFrame());
+    unicast.early.wipe();
+    expect(unicast.early.receive(datagram, CREATED_AT)).toBe(false);
+  });
 });
