@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { LostEvents } from '../../../../../lib/runtime/groups/base/lost-events.js';
+import { explainLoss, isReason, LostEvents } from '../../../../../lib/runtime/groups/base/lost-events.js';
 import { Meters } from '../../../../../lib/runtime/monitoring/statistics/meters.js';
 import { Clock, times } from '../../delivery/lab.js';
 
@@ -45,4 +45,22 @@ it('a loss is not logged if the member or the caller has the error', () => {
   lose({ reason: 'failed' });
   lose({ confirm: true });
   expect([lines, lost.counters]).toEqual([[], { groupEventsLost: 0, groupEventsFailed: 1 }]);
+});
+
+const error = { name: 'Error', message: 'declined' };
+
+it.each([
+  [{ reason: 'failed', attempts: 1 }, /^a handler failed\. See the log/],
+  [
+    { reason: 'failed', attempts: 1, error },
+    /^a handler failed, after 1 attempt\. The last error was "Error: declined"/,
+  ],
+  [{ reason: 'timeout', attempts: 2 }, /^"timeoutMs" ended after 2 attempts without success\. See the members' logs/],
+  [{ reason: 'closed', attempts: 3, error }, /^this node shut down.* Delivery stopped after 3 attempts\. The last/],
+])('the loss %j is explained with its attempts', (loss, text) => {
+  expect(explainLoss(loss)).toMatch(text);
+});
+
+it('only the name of a known reason is one', () => {
+  expect(['full', ['full'], 'toString'].map(isReason)).toEqual([true, false, false]);
 });
