@@ -333,9 +333,9 @@ describe('the origin', () => {
 });
 
 it('a batch that is too long for a link’s datagrams is sent to it message by message', () => {
-  Object.defineProperty(b.datagramSize, 'frameBytes', { value: 40 });
-  lab.batch(a, 1, 10);
-  expect([b, c].map(peer => sentTo(peer).segments.length)).toEqual([10, 0]);
+  Object.defineProperty(b.datagramSize, 'frameBytes', { value: 500 });
+  lab.batch(a, 1, 200);
+  expect([b, c].map(peer => sentTo(peer).segments.length)).toEqual([200, 0]);
 });
 
 it('an IHAVE with further elements of a later version is read to its end', () => {
