@@ -268,14 +268,14 @@ describe('seeds', () => {
 
 const old = () => ({ incarnation: clock.wallClock() - 60_000 });
 
-describe('a join 20 s after the start', () => {
-  function joinLate(settings) {
-    start([], settings);
-    clock.advance(20_000);
-    change('up', 'a', old());
-    parts.joinState.readinessChanged(true);
-  }
+function joinLate(settings) {
+  start([], settings);
+  clock.advance(20_000);
+  change('up', 'a', old());
+  parts.joinState.readinessChanged(true);
+}
 
+describe('a join 20 s after the start', () => {
   it.each([{ observer: true }, { zone: GWYH_VISITOR }, TOOL])(
     'is neither late nor logged for the tool %j',
     settings => {
