@@ -288,6 +288,15 @@ it.each([{ zone: 'b' }, { service: 'billing' }])('a member with %j replaces no l
   expect(pass(100)).toEqual(['a']);
 });
 
+it('a short-lived member that was never listed can be replaced while no lookup is recent enough', () => {
+  change('up', 'c', { service: 'import' });
+  repeat(8, ['self', 'a', 'b']);
+  change('down', 'c');
+  change('up', 'd', { service: 'import' });
+  change('suspect', 'd');
+  expect([pass(59), pass(1), lookups]).toEqual([['c'], [], 1]);
+});
+
 it('a replaced member is missing again when its service shrinks', () => {
   change('down', 'a');
   change('up', 'c');

@@ -198,6 +198,16 @@ describe('the backlog of queue groups', () => {
     expect([steps, groups.bytes, lab.behind]).toEqual([[0, 2, 3], 0, []]);
   });
 
+  it('keeps watching the progress of a queue while its events wait', () => {
+    const queue = busyQueue('mail', groups);
+    offer(queue, 'waiting');
+    lab.pass(500);
+    expect(lab.timers.size).toBe(1);
+    queue.end();
+    lab.pass(100);
+    expect(lab.timers.size).toBe(0);
+  });
+
   it('hands back all events, or those that another member can run', () => {
     const queue = busyQueue('mail', groups);
     offer(queue, 'bound');

@@ -166,6 +166,12 @@ describe('a handler queue', () => {
     expect([rateAfter(8, 500), rateAfter(0, 2_000), rateAfter(1, 2_999), rateAfter(0, 3_000)]).toEqual([8, 4, 4, 1]);
   });
 
+  it('does not measure the handlers that finish while nothing waits', () => {
+    const { queue } = create(2, { running: 2 });
+    times(2, queue.end);
+    expect(queue.finishedPerSecond).toBe(0);
+  });
+
   it('is overdue once for all waiting events, and again for a later one', () => {
     const { queue } = create(0);
     times(2, i => push(queue, 1_000 * i));
