@@ -523,6 +523,13 @@ describe('with members that are old or silent', () => {
     expect((await run('emit xyz --require-handler --zones west')).code).toBe(1);
   });
 
+  it('emit --require-handler fails although a member emits too many patterns to list', async () => {
+    const { run, billing } = await startShop();
+    const patterns = [{ kind: 'event', direction: 'sent', pattern: OTHER_PATTERNS }];
+    editStatuses([billing, () => ({ statistics: { patterns } })]);
+    expect((await run('emit xyz --require-handler')).code).toBe(1);
+  });
+
   it('cache find names who may hold the key too', async () => {
     const { run, shops, billing } = await startShop();
     const { find } = RemoteCaches.prototype;

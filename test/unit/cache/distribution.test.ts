@@ -172,6 +172,20 @@ it('an inner entry that is too old to share is still a hit', async () => {
   expect(await cluster.outcome(cache.wrap('page', () => cache.wrap('rate', () => 'loaded')))).toBe('cached');
 });
 
+it('a page is shared although one of its rows was invalidated after another was loaded', async () => {
+  const { cluster, caches, readInTurn } = await startFleet();
+  const [cache] = caches;
+  const readRow = key => cache.wrap(key, () => key, { distribute: false });
+  await readInTurn('first use', () => 1);
+  await readRow('old');
+  await cluster.pass(500);
+  await cluster.outcome(cache.invalidate('new', { confirm: true }));
+  await cluster.pass(2_000);
+  let loads = 0;
+  await readInTurn('page', async () => [loads++, await readRow('old'), await readRow('new')]);
+  expect(loads).toBe(1);
+});
+
 describe('a fetched page', () => {
   it('has the tags of a row that was cached before the first use of distribute', async () => {
     const { cluster, caches, readInTurn } = await startFleet({ distribute: false });

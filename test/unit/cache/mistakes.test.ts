@@ -387,3 +387,10 @@ describe('misses of keys that another instance has set', () => {
     expect(warnings).toHaveLength(count);
   });
 });
+
+it("a key with undefined in it draws a warning in a Keyv store's has() too", async () => {
+  const { warnings, logger } = record();
+  const { caches } = await startCaches(2, node => new Keyv(new GwyhKeyvStore(node, { logger })));
+  expect(await caches[0].has('user:undefined')).toBe(false);
+  expect(warnings).toEqual([expect.stringContaining('user:undefined')]);
+});
