@@ -39,6 +39,12 @@ async function startStores(options = {}) {
   return { a: caches[0], b: caches[1], warnings, settle, pass: ms => deployment.pass(ms) };
 }
 
+/** cache-manager has no `has()`. */
+async function startKeyvs() {
+  const stores = await startStores();
+  return { ...stores, a: stores.a.stores[0] };
+}
+
 describe('a key that was built from a wrong value', () => {
   const CODE = 'GWYH_CACHE_KEY_UNDEFINED';
   const OBJECT = 'GWYH_CACHE_KEY_OBJECT';
@@ -49,6 +55,7 @@ describe('a key that was built from a wrong value', () => {
     ['invalidate', startPair],
     ['invalidateTag', startPair],
     ['get', startStores],
+    ['has', startKeyvs],
     ['set', startStores],
     ['del', startStores],
   ])('draws one warning for each prefix with an object in %s()', async (method, start) => {
@@ -386,11 +393,4 @@ describe('misses of keys that another instance has set', () => {
     await missAll({ b, pass: ms => cluster.network.run(ms) });
     expect(warnings).toHaveLength(count);
   });
-});
-
-it("a key with undefined in it draws a warning in a Keyv store's has() too", async () => {
-  const { warnings, logger } = record();
-  const { caches } = await startCaches(2, node => new Keyv(new GwyhKeyvStore(node, { logger })));
-  expect(await caches[0].has('user:undefined')).toBe(false);
-  expect(warnings).toEqual([expect.stringContaining('user:undefined')]);
 });
