@@ -12,9 +12,6 @@ import { PositionTable } from './position-table.js';
 import { isLargeInFlight } from './queued-segments.js';
 import type { StreamPosition } from './stream-position.js';
 
-/** Streams that one sweep visits. More take turns, so that an idle node's work does not grow with the cluster. */
-const SWEPT_STREAMS = 512;
-
 /** Resolves frames to streams, creates streams, and detects restarts of their origins. */
 export class Streams {
   readonly table = new OriginTable();
@@ -24,8 +21,6 @@ export class Streams {
   private last: OriginStream | undefined;
   /** When we had our first link. */
   private joinedAt = Infinity;
-  /** Where the next sweep continues. */
-  private unswept: IterableIterator<OriginStream> | undefined;
 
   constructor(
     private readonly context: EngineContext,
@@ -135,33 +130,26 @@ export class Streams {
    * segment reveals a gap, and so do those of recent members, which may only be partitioned.
    */
   removeIdle(now: number): void {
-    let visited = 0;
-    this.unswept ??= this.table[Symbol.iterator]();
-    for (const stream of this.unswept) {
-      this.removeIfIdle(stream, now);
-      if (++visited === SWEPT_STREAMS) return;
+    for (const stream of this.table) {
+      const isAtRest =
+        now - stream.activeAt > LARGE_TREE_IDLE_MS && stream.gap === undefined && !isLargeInFlight(stream);
+      if (isAtRest) stream.rest();
+      if (this.members.isLive(stream.id)) stream.memberUntil = now;
+      // Expire a member's stream too if all its segments count as stale, or it would stay silenced.
+      const lastAt = stream.hasStaleSegments ? stream.activeAt : Math.max(stream.activeAt, stream.memberUntil);
+      const wasIdle = stream.isIdle;
+      stream.isIdle =
+        stream !== this.own && now - lastAt >= ORIGIN_IDLE_MS && (stream.gap === undefined || stream.hasStaleSegments);
+      // One more sweep, because after a long freeze a gap is abandoned only now, and has yet to be reported.
+      if (!stream.isIdle || !wasIdle) continue;
+      this.ended(stream);
+      this.table.remove(stream);
+      this.byTag.delete(stream.tag);
+      if (this.last === stream) this.last = undefined;
+      stream.position.retired = stream.window.highest;
+      if (stream.hasStaleSegments && this.members.isLive(stream.id)) this.positions.remove(stream.id);
     }
-    this.unswept = undefined;
     this.positions.sweep(id => this.table.get(id) !== undefined || this.members.isLive(id), now);
-  }
-
-  private removeIfIdle(stream: OriginStream, now: number): void {
-    const isAtRest = now - stream.activeAt > LARGE_TREE_IDLE_MS && stream.gap === undefined && !isLargeInFlight(stream);
-    if (isAtRest) stream.rest();
-    if (this.members.isLive(stream.id)) stream.memberUntil = now;
-    // Expire a member's stream too if all its segments count as stale, or it would stay silenced.
-    const lastAt = stream.hasStaleSegments ? stream.activeAt : Math.max(stream.activeAt, stream.memberUntil);
-    const wasIdle = stream.isIdle;
-    stream.isIdle =
-      stream !== this.own && now - lastAt >= ORIGIN_IDLE_MS && (stream.gap === undefined || stream.hasStaleSegments);
-    // One more sweep, because after a long freeze a gap is abandoned only now, and has yet to be reported.
-    if (!stream.isIdle || !wasIdle) return;
-    this.ended(stream);
-    this.table.remove(stream);
-    this.byTag.delete(stream.tag);
-    if (this.last === stream) this.last = undefined;
-    stream.position.retired = stream.window.highest;
-    if (stream.hasStaleSegments && this.members.isLive(stream.id)) this.positions.remove(stream.id);
   }
 
   private begin(idBytes: Uint8Array, boot: number, expectedFrom: number, now: number): OriginStream | undefined {

@@ -230,15 +230,12 @@ describe('an origin that was silent for long', () => {
   });
 });
 
-it('sweeps hundreds of streams in turns, and reaches all', () => {
-  for (let i = 0; i < 600; i++) lab.segment(peer, 1, 100, { origin: nodeIdToBytes(idOf(0x1000 + i)) });
+it('the streams of a thousand departed origins are removed as soon as that of one', () => {
+  for (let i = 0; i < 1_000; i++) lab.segment(peer, 1, 100, { origin: nodeIdToBytes(idOf(0x1000 + i)) });
   const { streams } = lab.dissemination;
-  const countAfterSweep = () => {
-    streams.removeIdle(71_000);
-    return [...streams.table].filter(({ links }) => links.size > 0).length;
-  };
-  expect(countAfterSweep()).toBeGreaterThan(0);
-  expect(countAfterSweep()).toBe(0);
+  streams.removeIdle(12 * 60_000);
+  streams.removeIdle(12 * 60_000 + 10_000);
+  expect([...streams.table]).toEqual([streams.own]);
 });
 
 it('keeps no view of the datagram that has brought an origin', () => {
