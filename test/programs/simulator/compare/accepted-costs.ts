@@ -13,6 +13,12 @@ export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
     appliesTo: plan => hasLongCpuBacklog(plan) && plan.deploy !== undefined,
     ratios: { failedEmits: 1.6, warnings: 1.7 },
   },
+  {
+    reason: 'A crash expires older entries, so their reads load again, and fail while the database is down.',
+    releases: ['0.13.0'],
+    appliesTo: ({ cache, shortage }) => cache?.outage !== undefined && shortage?.killsAtMs !== undefined,
+    ratios: { loads: 2, failedReads: 16 },
+  },
 ];
 
 function hasLongCpuBacklog({ handlers, calls }: Plan): boolean {
