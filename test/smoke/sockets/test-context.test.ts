@@ -33,7 +33,12 @@ it.runIf(HAS_OFFLOAD)(
   "a test's context gets an offloaded socket without koffi, which would keep it alive",
   async () => {
     const { GwyhNode, packages } = loadInContext('runtime/index.js');
-    const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], logger: { log() {}, warn() {}, error() {} } });
+    const node = new GwyhNode({
+      bind: '127.0.0.1:0',
+      peers: [],
+      offload: true,
+      logger: { log() {}, warn() {}, error() {} },
+    });
     onTestFinished(() => node.close());
     await node.start();
     expect(node.metrics().socketOffload).toBe(1);
