@@ -1,4 +1,5 @@
 import type { VirtualNetwork } from '../../../../lib/testing/index.js';
+import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 
 /** A scenario that takes longer than this waits for something that never happens. */
 const LIMIT_MS = 3_600_000;
@@ -24,6 +25,9 @@ export function useVirtualTimers(): void {
 /** Like `network.until()`, but never waits for the event loop, which is much faster. */
 export async function runInVirtualTime<T>(network: VirtualNetwork, scenario: () => Promise<T>): Promise<T> {
   current = network;
+  // The cache draws the reads that it verifies with Math.random(), and every build must draw the same ones.
+  const random = new SeededRandom(1);
+  Math.random = () => random.unit();
   let isSettled = false;
   const settle = (): void => void (isSettled = true);
   const result = scenario();
