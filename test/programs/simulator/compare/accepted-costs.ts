@@ -19,6 +19,12 @@ export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
     appliesTo: ({ cache, shortage }) => cache?.outage !== undefined && shortage?.killsAtMs !== undefined,
     ratios: { loads: 2, failedReads: 16 },
   },
+  {
+    reason: 'A sender logs the events that were outstanding when a slow listener stopped.',
+    releases: ['0.13.0'],
+    appliesTo: ({ handlers, deploy }) => handlers.slowListeners > 0 && deploy !== undefined,
+    ratios: { warnings: 1.5 },
+  },
 ];
 
 function hasLongCpuBacklog({ handlers, calls }: Plan): boolean {
