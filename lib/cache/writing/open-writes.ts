@@ -4,10 +4,10 @@ import { asParting, type Invalidation } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
 import { Repeats } from './repeats.js';
 
-/** A call of a write method, or a transaction. */
 /** Bounds the writes that never end. The oldest is forgotten first. */
 const MAX_WRITES = 10_000;
 
+/** A call of a write method, or a transaction. */
 export interface OpenWrite {
   /** The invalidations that will follow it, as far as they are known. */
   listOwed(): readonly Invalidation[];
