@@ -58,26 +58,25 @@ it('large requests run in short batches, so that the next ones are read', async 
   expect(batch.largest).toBeLessThanOrEqual(5);
 });
 
-it('events run in short batches while their burst is arriving', async () => {
-  const sizes = [];
-  let isInBatch = false;
-  let handled = 0;
+it('a listener takes in a burst whose windows hold no more than a batch', async () => {
+  const listener = await cluster.add();
+  const server = new GwyhServer(listener);
+  const isTakenIn = () => listener.metrics().bytesReceived > 500 * 8_000;
+  const seen = { handled: 0, beforeTakenIn: 0 };
   const index = () => {
-    if (!isInBatch) {
-      sizes.push(0);
-      process.nextTick(() => (isInBatch = false));
-    }
-    isInBatch = true;
-    sizes[sizes.length - 1]++;
-    if (++handled <= 250) compute(7);
+    seen.handled++;
+    if (isTakenIn()) return;
+    seen.beforeTakenIn++;
+    compute(10);
   };
-  await start(server => server.addHandler('index', index, true));
+  server.addHandler('index', index, true);
+  await new Promise(resolve => server.listen(resolve));
   const client = await start();
   await cluster.ready();
   await pause(100);
-  for (const _ of upTo(3_000)) client.emit('index', 'x'.repeat(1_000));
-  await until(() => handled === 3_000);
-  expect(sizes.filter(size => size <= 5).length).toBeGreaterThan(12);
+  for (const _ of upTo(500)) client.emit('index', 'x'.repeat(8_000));
+  await until(() => seen.handled === 500);
+  expect(seen.beforeTakenIn).toBeLessThan(250);
 });
 
 it('handlers that are behind a feed of large events still share their writes', async () => {

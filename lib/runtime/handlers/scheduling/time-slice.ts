@@ -1,10 +1,14 @@
 import type { DatagramNetwork } from '../../network/datagram-network.js';
+import { ArrivingBurst } from './arriving-burst.js';
 
 /** Handlers yield to the event loop after this long, ms. The last batch can add to it. */
 export const SLICE_MS = 30;
 
 /** If the rest of the process keeps taking longer while they yield, they get as long, up to this many ms. */
 const MAX_SLICE_MS = 1_000;
+
+/** Shorter slices leave enough pauses to take a burst in, ms. */
+const LONG_SLICE_MS = 2 * SLICE_MS;
 
 /** Watching for the end of a turn costs one more, so it begins only once handlers have taken this long, ms. */
 const WATCH_AFTER_MS = 10;
@@ -72,11 +76,12 @@ export class TimeSlice {
   /** Running totals, ms: what the started handlers were expected to take, and what the slow ones took. */
   expectedMs = 0;
   slowMs = 0;
-  /** Set while a burst is arriving, whose rest would be lost in its sender's crash. Holds for one slice. */
-  expectsBurst = false;
+  readonly burst = new ArrivingBurst();
   private readonly batch: HandlerCost[] = [];
   private batchExpectedMs = 0;
   private batchStartedAt = 0;
+  /** What a handler of the last batch took on average, ms. */
+  private meanMs = 0;
   private activeAt = -Infinity;
   /** The batch is full when `expectedMs` reaches this value. */
   private batchLimitMs = 0;
@@ -102,8 +107,7 @@ export class TimeSlice {
   /** Call right before a handler. */
   beforeHandler(cost: HandlerCost, isInputUrgent = false): void {
     if (this.batch.length === 0) {
-      // The socket is read only once in a slice, so a burst gains nothing from batches that are shorter than that.
-      const batchMs = isInputUrgent ? SHORT_BATCH_MS : this.expectsBurst ? SLICE_MS : BATCH_MS;
+      const batchMs = isInputUrgent ? SHORT_BATCH_MS : BATCH_MS;
       this.batchStartedAt = this.clock.now();
       const isAfterPause = this.batchStartedAt - this.activeAt >= PAUSE_MS;
       this.batchLimitMs = this.expectedMs + (isAfterPause ? 0 : batchMs);
@@ -141,7 +145,7 @@ export class TimeSlice {
     if (this.usedMs >= WATCH_AFTER_MS && !this.isAwaitingTurn) this.awaitTurn();
     if (this.state === 'yielding') return;
     this.state = this.usedMs < this.sliceMs ? 'open' : 'yielding';
-    if (this.state === 'yielding') this.expectsBurst = false;
+    if (this.state === 'yielding') this.burst.reset();
     this.yieldedAt = now;
     this.turnsYielded = 0;
     this.processTotalAtYield = this.processTotal.ms;
@@ -151,7 +155,7 @@ export class TimeSlice {
   /** Splits the batch's time in proportion to what each handler was expected to take. */
   private endBatch(ms: number): void {
     const { batch } = this;
-    const meanMs = ms / batch.length;
+    this.meanMs = ms / batch.length;
     const ratio = ms / this.batchExpectedMs;
     this.batchExpectedMs = 0;
     while (batch.length > 0) {
@@ -161,7 +165,7 @@ export class TimeSlice {
     }
     this.usedMs += ms;
     this.processTotal.ms += ms;
-    if (meanMs >= SLOW_HANDLER_MS) this.slowMs += ms;
+    if (this.meanMs >= SLOW_HANDLER_MS) this.slowMs += ms;
   }
 
   private awaitTurn(): void {
@@ -179,12 +183,17 @@ export class TimeSlice {
     const yieldedMs = this.clock.now() - this.yieldedAt;
     const needsTurn = this.host.hasInput() || this.turnsYielded < 2;
     if (needsTurn && yieldedMs < SLICE_MS) return this.awaitTurn();
+    if (this.expectsMoreOfBurst) return this.awaitTurn();
     this.state = 'open';
     this.beginSlice(this.takeFairShare(yieldedMs));
     // A longer slice holds for this turn only.
     if (this.sliceMs > SLICE_MS) this.awaitTurn();
     this.host.resume();
   };
+
+  private get expectsMoreOfBurst(): boolean {
+    return this.usedMs >= LONG_SLICE_MS && this.clock.now() < this.burst.waitUntil(this.yieldedAt, this.meanMs);
+  }
 
   /** Neither a single pause counts, nor the handlers of another node, whose slices would grow with this one's. */
   private takeFairShare(yieldedMs: number): number {

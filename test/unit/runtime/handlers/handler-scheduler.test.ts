@@ -1,5 +1,6 @@
 // On a real event loop, a handler's time is known only after its promise callbacks. Simulated nodes have none.
 import { beforeEach, expect, it } from 'vitest';
+import { ArrivingBurst } from '../../../../lib/runtime/handlers/scheduling/arriving-burst.js';
 import { HandlerScheduler } from '../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
 import { HandlerCost } from '../../../../lib/runtime/handlers/scheduling/time-slice.js';
 
@@ -140,37 +141,42 @@ it.each([
   expect(counts).toEqual(starts);
 });
 
-const countNextSlice = () => {
-  const before = started.length;
-  turn();
-  turn();
-  return started.length - before;
-};
+/** Lets handlers use up a slice, and returns how long they then yield while a sender's windows arrive, ms. */
+function measurePause({ handlerMs = 10, messages = 20, bytes = 2_000, arrivalsMs = [0] }) {
+  const cost = Object.assign(new HandlerCost(), { ms: handlerMs, isMeasured: true });
+  // The first handler is a batch of its own, and the last one waits.
+  deliver(2 + Math.min(16, 100 / handlerMs), cost, handlerMs);
+  react();
+  const [yieldedAt, count] = [now, started.length];
+  for (let ms = 0; ; ms++) {
+    now = yieldedAt + ms;
+    for (const _ of upTo(arrivalsMs.includes(ms) ? messages : 0))
+      scheduler.waitInOrder('a', { start() {}, since: now, bytes });
+    turn();
+    if (started.length > count) return ms;
+  }
+}
 
 it.each([
-  { bytes: 40_000, behindMs: 50, batch: 3 },
-  { bytes: 40_000, behindMs: 60_000, batch: 3 },
-  { bytes: 30_000, behindMs: 300, batch: 10 },
-  { bytes: 40_000, behindMs: 49, batch: 10 },
-])('a slice is short only after a sender that is behind has added many bytes: %j', ({ bytes, behindMs, batch }) => {
-  deliver(30, new HandlerCost(), 10);
-  react();
-  scheduler.waitInOrder('a', { start() {}, since: now + behindMs, bytes });
-  expect([countNextSlice(), countNextSlice()]).toEqual([batch, Math.min(10, 19 - batch)]);
+  ['nothing arrives', { arrivalsMs: [] }, 1],
+  ['small events arrive', { bytes: 1_600 }, 1],
+  ['a window arrives', {}, 10],
+  ['the next window arrives in time', { arrivalsMs: [0, 10] }, 20],
+  ['the next window is late', { arrivalsMs: [0, 11] }, 10],
+  ['windows keep arriving', { arrivalsMs: upTo(200) }, 100],
+  ['a window holds little work', { messages: 4, bytes: 10_000 }, 5],
+  ['a steady feed of large events arrives', { messages: 1, bytes: 200_000, arrivalsMs: [0, 10, 20] }, 2],
+  ['a window arrives after a short slice', { handlerMs: 3, messages: 100 }, 1],
+  ['a window arrives after a long slice', { handlerMs: 4, messages: 100 }, 10],
+])('handlers wait for the rest of a burst, within bounds: %s', (_, input, pauseMs) => {
+  expect(measurePause(input)).toBe(pauseMs);
 });
 
-it.each([
-  { arrivalsMs: [0, 900, 1_800, 2_700, 2_999], batch: 3 },
-  { arrivalsMs: [0, 900, 1_800, 2_700, 3_000], batch: 10 },
-  { arrivalsMs: [0, 900, 1_800, 2_700, 3_699], batch: 10 },
-  { arrivalsMs: [0, 900, 1_800, 2_700, 3_700], batch: 3 },
-])('slices are long again once a burst has lasted 3 s without a gap of 1 s: %j', ({ arrivalsMs, batch }) => {
-  deliver(100, new HandlerCost(), 10);
-  react();
-  const firstAt = now + 100;
-  const counts = arrivalsMs.map(ms => {
-    scheduler.waitInOrder('a', { start() {}, since: firstAt + ms, bytes: 40_000 });
-    return countNextSlice();
-  });
-  expect(counts).toEqual([3, 3, 3, 3, batch]);
+it('the messages of an earlier pause do not lengthen the next one', () => {
+  const burst = new ArrivingBurst();
+  for (const _ of upTo(100)) burst.add(31_000, 0);
+  burst.reset();
+  expect(burst.waitUntil(0, 10)).toBe(-Infinity);
+  burst.add(40_000, 0);
+  expect(burst.waitUntil(0, 10)).toBe(1);
 });
