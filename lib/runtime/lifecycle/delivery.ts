@@ -82,7 +82,7 @@ export class Delivery {
     this.services = new ServiceEmitter(parts, this.groups, this.groupSender, replicas, this.lost);
     this.emitter = new Emitter(parts, pacer, sender, this.gossip, this.groups, replicas);
     this.receiver = new DirectReceiver(parts, this.notices, this.serviceReceiver);
-    this.failedEmitters = new FailedEmitters(parts, this.receiver);
+    this.failedEmitters = new FailedEmitters(parts, this.receiver, sender.audiences);
     this.farewells = new FarewellFetcher(parts, this.receiver, new FarewellKeeper(parts));
     const { notices, receiver, failedEmitters, farewells, order } = this;
     this.incoming = new IncomingMessages(parts, { notices, sender, receiver, failedEmitters, farewells, order });

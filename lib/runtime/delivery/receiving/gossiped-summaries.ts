@@ -24,6 +24,7 @@ const MAX_ANNOUNCED = 4_096;
 
 interface SummariesHost {
   hasFailed(origin: NodeId): boolean;
+  listenersOf(inbox: Inbox): readonly Member[];
   /** The positions that concern a member, oldest first. */
   positionsFor(id: NodeId, inbox: Inbox): readonly Position[];
 }
@@ -101,9 +102,9 @@ export class GossipedSummaries {
 
   /** Events arrive in order, so the last position that concerns a listener tells it whether it lacks any. */
   private choosePositions(inbox: Inbox): Position[] {
-    const { engine, directory } = this.parts;
+    const { directory } = this.parts;
     const chosen = new Set(inbox.kept.positions.all.slice(-LATEST_TOPICS));
-    for (const { id } of engine.members) {
+    for (const { id } of this.host.listenersOf(inbox)) {
       const positions = this.host.positionsFor(id, inbox);
       // A listener that has added a pattern may not have wanted the last event yet.
       const hasAddedPattern = directory.profileOf(id).catalog.interest?.lanes.get(inbox.lane)?.epoch !== 0;

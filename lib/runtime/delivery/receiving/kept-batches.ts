@@ -1,6 +1,6 @@
 import { Fifo } from '../../../engine/index.js';
 import type { LaneInterest } from '../../routing/directory/interest.js';
-import { type Place, type Position, Positions, type Topic } from '../log/topic.js';
+import { type Position, Positions, type Topic } from '../log/topic.js';
 import type { EventsMessage } from '../messages/direct-messages.js';
 
 const MAX_BYTES = 65_536;
@@ -32,12 +32,12 @@ export class KeptBatches {
   }
 
   /** Oldest first. */
-  positionsFor(interest: LaneInterest, place: Place): Position[] {
+  positionsFor(interest: LaneInterest): readonly Position[] {
     this.matches ??= new WeakMap();
     const matching =
       this.matches.get(interest) ?? this.positions.all.filter(({ topic }) => interest.matches(topic.pattern));
     this.matches.set(interest, matching);
-    return matching.filter(({ topic }) => topic.includes(place));
+    return matching;
   }
 
   add(batch: KeptBatch): void {

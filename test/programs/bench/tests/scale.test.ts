@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { GwyhClientProxy, GwyhServer } from '../../../../lib/index.js';
 import { startAudience } from '../scale/confirm.js';
 import { LargeCluster } from '../scale/large-cluster.js';
 import { judge } from '../scale/scale.js';
@@ -77,6 +78,24 @@ describe('among 2,000 members, an instance takes fewer steps than one walk over 
 
   it('for each of 50 members that crash together', async () => {
     expect((await stepsOf(() => cluster.crash(50))) / 50).toBeLessThan(SIZE);
+  });
+
+  it('for a crashed sender of events that only two members handle', async () => {
+    const [first, second, sender] = cluster.measured;
+    const handled = [];
+    for (const { instance } of [first, second]) {
+      const server = new GwyhServer(instance.node);
+      server.addHandler('audit', async () => handled.push(instance), true);
+      void server.listen(() => undefined);
+    }
+    await cluster.pass(10_000);
+    new GwyhClientProxy(sender.instance.node).emit('audit', 1);
+    await cluster.pass(10);
+    cluster.network.partition([sender.address]);
+    Object.assign(first, { meter: () => steps, cost: 0 });
+    await cluster.pass(20_000);
+    expect([handled.length, first.parts.engine.member(sender.instance.node.id).state]).toEqual([2, 'down']);
+    expect(first.cost).toBeLessThan(SIZE);
   });
 });
 
