@@ -86,14 +86,14 @@ export function simulatedTable(sizes: readonly SimulatedSize[]): Table {
   ];
 }
 
-const arrivalsRow = (title: string, { arrived, due, medianMs, slowestMs }: Arrivals): string[] => [
-  title,
-  `${numberText(arrived)} of ${numberText(due)}`,
-  numberText(medianMs),
-  numberText(slowestMs),
-];
+function arrivalsRow(title: string, runs: readonly Arrivals[]): string[] {
+  const total = (name: keyof Arrivals): string => numberText(runs.reduce((sum, run) => sum + run[name], 0));
+  const spread = (name: keyof Arrivals): string => spreadText(runs.map(run => run[name]));
+  return [title, `${total('arrived')} of ${total('due')}`, spread('medianMs'), spread('slowestMs')];
+}
 
-export function socketsTable({ calm, crash }: SocketsResult): Table {
+export function socketsTable(runs: readonly SocketsResult[]): Table {
+  const [calm, crash] = [runs.map(run => run.calm), runs.map(run => run.crash)];
   return [
     ['Invalidations', 'Arrived', 'Median, ms', 'Slowest, ms'],
     [arrivalsRow('At rest', calm), arrivalsRow('While a tenth crashes', crash)],

@@ -43,7 +43,7 @@ export const scale: Bench<ScaleResult> = {
   table: result =>
     [
       ...(result.sizes.length > 0 ? [textTable(...simulatedTable(result.sizes))] : []),
-      ...(result.sockets ? [textTable(...socketsTable(result.sockets)), socketsText(result.sockets)] : []),
+      ...(result.sockets ? [textTable(...socketsTable([result.sockets])), socketsText(result.sockets)] : []),
       verdictsText(judge(result)),
     ].join('\n'),
   isFailed: result => judge(result).some(({ isMet }) => !isMet),

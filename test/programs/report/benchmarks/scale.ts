@@ -1,9 +1,15 @@
-import { type Changes, type ScaleResult, simulatedTable, socketsTable } from '../../bench/scale/result.js';
-import { markdownTable, numberText, roughMedianText } from '../text.js';
+import {
+  type Changes,
+  type ScaleResult,
+  simulatedTable,
+  type SocketsResult,
+  socketsTable,
+} from '../../bench/scale/result.js';
+import { markdownTable, numberText, roughMedianText, spreadText } from '../text.js';
 import type { Section } from './section.js';
 
-/** The parts may be saved in separate lines. */
-function merge(results: readonly ScaleResult[]): ScaleResult {
+/** The parts may be saved in separate lines. Each run on real sockets has one. */
+function merge(results: readonly ScaleResult[]): Pick<ScaleResult, 'sizes'> & { sockets: SocketsResult[] } {
   const all = results.flatMap(({ sizes }) => sizes);
   const sizes = all
     .filter(({ runs }) => runs.length > 0)
@@ -11,7 +17,7 @@ function merge(results: readonly ScaleResult[]): ScaleResult {
       ...each,
       confirmation: all.find(({ size, confirmation }) => size === each.size && confirmation)?.confirmation,
     }));
-  return { sizes, sockets: results.findLast(({ sockets }) => sockets)?.sockets };
+  return { sizes, sockets: results.flatMap(({ sockets }) => sockets ?? []) };
 }
 
 export const scale: Section<ScaleResult> = {
@@ -22,12 +28,13 @@ export const scale: Section<ScaleResult> = {
     const { sizes, sockets } = merge(results);
     const simulated = `These are the costs for one instance with a cache and ten handlers, in a simulation. Ten instances run, and the other members exist only
 as records. Each member has invalidated a key. For \`confirm\`, which is measured once, all members run.`;
-    if (sockets === undefined) return [simulated, markdownTable(...simulatedTable(sizes))];
+    if (sockets.length === 0) return [simulated, markdownTable(...simulatedTable(sizes))];
+    const runs = sockets.length === 1 ? 'one run' : `${sockets.length} runs`;
     return [
       simulated,
       markdownTable(...simulatedTable(sizes)),
-      `In one run on real sockets, ${numberText(sockets.size)} instances share four processes, which causes most of the delay.
-After the crash, they were idle again within ${numberText(Math.ceil(sockets.recoverySeconds))} s.`,
+      `In ${runs} on real sockets, ${numberText(sockets[0]!.size)} instances share four processes, which causes most of the delay.
+The crash kept them busy for ${spreadText(sockets.map(({ recoverySeconds }) => Math.ceil(recoverySeconds)))} s.`,
       markdownTable(...socketsTable(sockets)),
     ];
   },
