@@ -15,28 +15,29 @@ const MAX_WAIT_MS = 100;
  * so a pause that ends with an empty socket would leave a burst with its sender, where a crash loses it.
  */
 export class ArrivingBurst {
-  private messages = 0;
+  /** What their handlers are expected to take, ms. */
+  private workMs = 0;
   private bytesInWindow = 0;
   private windowEndedAt = -Infinity;
 
   /** Call when handlers begin to yield. */
   reset(): void {
-    this.messages = 0;
+    this.workMs = 0;
     this.bytesInWindow = 0;
     this.windowEndedAt = -Infinity;
   }
 
-  add(bytes: number, now: number): void {
-    this.messages++;
+  add(bytes: number, costMs: number, now: number): void {
+    this.workMs += costMs;
     this.bytesInWindow += bytes;
     if (this.bytesInWindow < WINDOW_BYTES) return;
     this.bytesInWindow = 0;
     this.windowEndedAt = now;
   }
 
-  /** Until when handlers that have yielded at `since`, and take `handlerMs` each, wait for more of it. */
-  waitUntil(since: number, handlerMs: number): number {
-    const maxWaitMs = Math.min(MAX_WAIT_MS, MAX_WAIT_RATIO * this.messages * handlerMs);
+  /** Until when handlers that have yielded at `since` wait for more of it. */
+  waitUntil(since: number): number {
+    const maxWaitMs = Math.min(MAX_WAIT_MS, MAX_WAIT_RATIO * this.workMs);
     return Math.min(since + maxWaitMs, this.windowEndedAt + NEXT_WINDOW_MS);
   }
 }

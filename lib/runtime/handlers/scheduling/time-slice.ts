@@ -7,8 +7,8 @@ export const SLICE_MS = 30;
 /** If the rest of the process keeps taking longer while they yield, they get as long, up to this many ms. */
 const MAX_SLICE_MS = 1_000;
 
-/** Shorter slices leave enough pauses to take a burst in, ms. */
-const LONG_SLICE_MS = 2 * SLICE_MS;
+/** With shorter slices, a sender's window grows without any wait for it, ms. */
+const LONG_SLICE_MS = 45;
 
 /** Watching for the end of a turn costs one more, so it begins only once handlers have taken this long, ms. */
 const WATCH_AFTER_MS = 10;
@@ -76,7 +76,7 @@ export class TimeSlice {
   /** Running totals, ms: what the started handlers were expected to take, and what the slow ones took. */
   expectedMs = 0;
   slowMs = 0;
-  readonly burst = new ArrivingBurst();
+  private readonly burst = new ArrivingBurst();
   private readonly batch: HandlerCost[] = [];
   private batchExpectedMs = 0;
   private batchStartedAt = 0;
@@ -129,6 +129,11 @@ export class TimeSlice {
     if (isFull && this.state === 'open') this.state = 'measuring';
   }
 
+  /** Call for each message that has to wait. One whose handler is not known counts like those of the last batch. */
+  noteArrival(bytes: number, cost: HandlerCost | undefined, now: number): void {
+    this.burst.add(bytes, cost?.ms ?? this.meanMs, now);
+  }
+
   /** Ends the batch if the methods of its event handlers may not have been called yet. Returns whether it did. */
   awaitEventHandlers(): boolean {
     const isPending = this.batch.some(cost => cost.isNestEvent);
@@ -175,6 +180,7 @@ export class TimeSlice {
 
   private readonly endTurn = (): void => {
     this.isAwaitingTurn = false;
+    const lastActiveAt = this.activeAt;
     // The writes that follow a batch are no pause.
     this.activeAt = this.clock.now();
     if (this.state !== 'yielding') return this.beginSlice(SLICE_MS);
@@ -183,7 +189,8 @@ export class TimeSlice {
     const yieldedMs = this.clock.now() - this.yieldedAt;
     const needsTurn = this.host.hasInput() || this.turnsYielded < 2;
     if (needsTurn && yieldedMs < SLICE_MS) return this.awaitTurn();
-    if (this.expectsMoreOfBurst) return this.awaitTurn();
+    // A clock that stands still, as in a test, would never end the wait.
+    if (this.activeAt > lastActiveAt && this.expectsMoreOfBurst) return this.awaitTurn();
     this.state = 'open';
     this.beginSlice(this.takeFairShare(yieldedMs));
     // A longer slice holds for this turn only.
@@ -192,7 +199,7 @@ export class TimeSlice {
   };
 
   private get expectsMoreOfBurst(): boolean {
-    return this.usedMs >= LONG_SLICE_MS && this.clock.now() < this.burst.waitUntil(this.yieldedAt, this.meanMs);
+    return this.usedMs >= LONG_SLICE_MS && this.clock.now() < this.burst.waitUntil(this.yieldedAt);
   }
 
   /** Neither a single pause counts, nor the handlers of another node, whose slices would grow with this one's. */

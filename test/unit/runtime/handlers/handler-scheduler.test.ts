@@ -142,7 +142,7 @@ it.each([
 });
 
 /** Lets handlers use up a slice, and returns how long they then yield while a sender's windows arrive, ms. */
-function measurePause({ handlerMs = 10, messages = 20, bytes = 2_000, arrivalsMs = [0] }) {
+function measurePause({ handlerMs = 10, messages = 20, bytes = 2_000, arrivalsMs = [0], handlers = undefined }) {
   const cost = Object.assign(new HandlerCost(), { ms: handlerMs, isMeasured: true });
   // The first handler is a batch of its own, and the last one waits.
   deliver(2 + Math.min(16, 100 / handlerMs), cost, handlerMs);
@@ -151,7 +151,7 @@ function measurePause({ handlerMs = 10, messages = 20, bytes = 2_000, arrivalsMs
   for (let ms = 0; ; ms++) {
     now = yieldedAt + ms;
     for (const _ of upTo(arrivalsMs.includes(ms) ? messages : 0))
-      scheduler.waitInOrder('a', { start() {}, since: now, bytes });
+      scheduler.waitInOrder('a', { start() {}, since: now, bytes, handlers });
     turn();
     if (started.length > count) return ms;
   }
@@ -166,17 +166,28 @@ it.each([
   ['windows keep arriving', { arrivalsMs: upTo(200) }, 100],
   ['a window holds little work', { messages: 4, bytes: 10_000 }, 5],
   ['a steady feed of large events arrives', { messages: 1, bytes: 200_000, arrivalsMs: [0, 10, 20] }, 2],
-  ['a window arrives after a short slice', { handlerMs: 3, messages: 100 }, 1],
-  ['a window arrives after a long slice', { handlerMs: 4, messages: 100 }, 10],
+  ['a window arrives after a short slice', { handlerMs: 2.5, messages: 100 }, 1],
+  ['a window arrives after a long slice', { handlerMs: 3, messages: 100 }, 10],
+  ['quick events keep arriving', { handlers: { cost: { ms: 0.01 } }, arrivalsMs: upTo(200) }, 2],
 ])('handlers wait for the rest of a burst, within bounds: %s', (_, input, pauseMs) => {
   expect(measurePause(input)).toBe(pauseMs);
 });
 
+it('handlers do not wait for a burst on a clock that stands still', () => {
+  deliver(100, new HandlerCost(), 10);
+  react();
+  const count = started.length;
+  scheduler.waitInOrder('a', { start() {}, since: now, bytes: 40_000 });
+  turn();
+  turn();
+  expect(started.length).toBeGreaterThan(count);
+});
+
 it('the messages of an earlier pause do not lengthen the next one', () => {
   const burst = new ArrivingBurst();
-  for (const _ of upTo(100)) burst.add(31_000, 0);
+  for (const _ of upTo(100)) burst.add(31_000, 10, 0);
   burst.reset();
-  expect(burst.waitUntil(0, 10)).toBe(-Infinity);
-  burst.add(40_000, 0);
-  expect(burst.waitUntil(0, 10)).toBe(1);
+  expect(burst.waitUntil(0)).toBe(-Infinity);
+  burst.add(40_000, 10, 0);
+  expect(burst.waitUntil(0)).toBe(1);
 });
