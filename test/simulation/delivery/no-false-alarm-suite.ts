@@ -78,19 +78,27 @@ function wasLate({ events }, { handledAt }, { reason, origin }) {
   return reason === 'delayed' && ofOrigin.some(event => handledAt.get(event.number) > event.at + 15_000);
 }
 
+/** Lost handshakes can keep the first instances apart for over 5 s. They must then report that, as soon as they have joined. */
+function isLateJoin({ reason, origin, at }, formedAt: number) {
+  return formedAt > 5_000 && reason === 'lost' && origin === undefined && at < formedAt + 1_000;
+}
+
 export function testNoFalseAlarm(seeds: number[]) {
   let spareWarnings = Math.max(Math.floor(WARNED_SHARE * seeds.length), seeds.length >= SEARCH_BATCH ? 1 : 0);
   describe.each(Object.keys(SCENARIOS))('%s', name => {
     it.each(seeds)('everything is handled and nothing is reported, seed %i', async seed => {
       const deployment = createDeployment(seed, { loss: seed % 2 === 0 ? 0.1 : 0, jitterMs: 2 });
       await startInstances(deployment, [20, 2, 3, 12, 6][seed % 5]);
+      const formedAt = deployment.network.now();
       await SCENARIOS[name](deployment, seed);
       await deployment.pass(70_000);
       expect(deployment.events.length).toBeGreaterThan(50);
       const mayWarn = name.startsWith('cuts') && seed % 2 === 0 && spareWarnings > 0;
       if (mayWarn && deployment.missed.length > 0) spareWarnings--;
       const falseAlarmsOf = instance =>
-        instance.missed.filter(alarm => !mayWarn || !wasLate(deployment, instance, alarm));
+        instance.missed
+          .filter(alarm => !isLateJoin(alarm, formedAt))
+          .filter(alarm => !mayWarn || !wasLate(deployment, instance, alarm));
       expect(deployment.instances.flatMap(falseAlarmsOf)).toEqual([]);
       expect(unhandledIn(deployment)).toEqual([]);
       expect(
