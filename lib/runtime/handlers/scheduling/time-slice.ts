@@ -7,9 +7,6 @@ export const SLICE_MS = 30;
 /** If the rest of the process keeps taking longer while they yield, they get as long, up to this many ms. */
 const MAX_SLICE_MS = 1_000;
 
-/** With shorter slices, a sender's window grows without any wait for it, ms. */
-const LONG_SLICE_MS = 45;
-
 /** Watching for the end of a turn costs one more, so it begins only once handlers have taken this long, ms. */
 const WATCH_AFTER_MS = 10;
 
@@ -150,7 +147,7 @@ export class TimeSlice {
     if (this.usedMs >= WATCH_AFTER_MS && !this.isAwaitingTurn) this.awaitTurn();
     if (this.state === 'yielding') return;
     this.state = this.usedMs < this.sliceMs ? 'open' : 'yielding';
-    if (this.state === 'yielding') this.burst.reset();
+    if (this.state === 'yielding') this.burst.beginPause(this.usedMs, now);
     this.yieldedAt = now;
     this.turnsYielded = 0;
     this.processTotalAtYield = this.processTotal.ms;
@@ -190,17 +187,13 @@ export class TimeSlice {
     const needsTurn = this.host.hasInput() || this.turnsYielded < 2;
     if (needsTurn && yieldedMs < SLICE_MS) return this.awaitTurn();
     // A clock that stands still, as in a test, would never end the wait.
-    if (this.activeAt > lastActiveAt && this.expectsMoreOfBurst) return this.awaitTurn();
+    if (this.activeAt > lastActiveAt && this.burst.isExpected(this.activeAt)) return this.awaitTurn();
     this.state = 'open';
     this.beginSlice(this.takeFairShare(yieldedMs));
     // A longer slice holds for this turn only.
     if (this.sliceMs > SLICE_MS) this.awaitTurn();
     this.host.resume();
   };
-
-  private get expectsMoreOfBurst(): boolean {
-    return this.usedMs >= LONG_SLICE_MS && this.clock.now() < this.burst.waitUntil(this.yieldedAt);
-  }
 
   /** Neither a single pause counts, nor the handlers of another node, whose slices would grow with this one's. */
   private takeFairShare(yieldedMs: number): number {

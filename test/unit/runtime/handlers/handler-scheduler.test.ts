@@ -183,11 +183,16 @@ it('handlers do not wait for a burst on a clock that stands still', () => {
   expect(started.length).toBeGreaterThan(count);
 });
 
-it('the messages of an earlier pause do not lengthen the next one', () => {
+it.each([
+  { afterMs: 299, workMs: 199, waits: false },
+  { afterMs: 300, workMs: 199, waits: true },
+  { afterMs: 299, workMs: 200, waits: true },
+])('a feed that may be steady is waited for only once in 300 ms: %j', ({ afterMs, workMs, waits }) => {
   const burst = new ArrivingBurst();
-  for (const _ of upTo(100)) burst.add(31_000, 10, 0);
-  burst.reset();
-  expect(burst.waitUntil(0)).toBe(-Infinity);
-  burst.add(40_000, 10, 0);
-  expect(burst.waitUntil(0)).toBe(1);
+  const answers = [0, afterMs].map(at => {
+    burst.beginPause(100, at);
+    burst.add(40_000, workMs, at);
+    return burst.isExpected(at + 1);
+  });
+  expect(answers).toEqual([true, waits]);
 });
