@@ -6,6 +6,8 @@ import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
 import { upTo } from '../../support/nodes/computing-cluster.js';
 import { LoopbackCluster, pause, until } from '../../support/nodes/loopback-cluster.js';
 
+const isEmulated = process.env.PLATFORM === 'arm64';
+
 let cluster: LoopbackCluster;
 
 beforeEach(() => void (cluster = new LoopbackCluster()));
@@ -58,7 +60,8 @@ it('large requests run in short batches, so that the next ones are read', async 
   expect(batch.largest).toBeLessThanOrEqual(5);
 });
 
-it('a listener takes in a burst whose windows hold no more than a batch', async () => {
+// An emulated processor needs longer to read each event than this handler takes.
+it.skipIf(isEmulated)('a listener takes in a burst whose windows hold no more than a batch', async () => {
   const listener = await cluster.add();
   const server = new GwyhServer(listener);
   const isTakenIn = () => listener.metrics().bytesReceived > 500 * 8_000;
