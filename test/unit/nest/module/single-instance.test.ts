@@ -10,6 +10,7 @@ import { MemoryLogger } from '../memory-logger.js';
 const invalidate = app => app.get(GwyhCache).invalidate('price');
 const invalidateRows = (app, count) => Promise.all(Array.from({ length: count }, () => invalidate(app)));
 const emit = async app => void app.get(GwyhClientProxy).emit('mail', 1);
+const codesOf = logger => [...logger.of('warn'), ...logger.of('error')].map(line => /\[(\w+)\]$/.exec(line)[1]);
 
 async function importRows(app, network) {
   await invalidateRows(app, 70_000);
@@ -27,7 +28,7 @@ async function runAlone(options, write, { beforeMs = 0, afterMs = 0 } = {}) {
   await network.until(write(app, network));
   await network.run(afterMs);
   await network.until(app.close());
-  return [...logger.of('warn'), ...logger.of('error')].map(line => /\[(\w+)\]$/.exec(line)[1]);
+  return codesOf(logger);
 }
 
 it.each([
@@ -41,6 +42,36 @@ it.each([
 
 it('a single instance that invalidates each row of a large import draws no warning', async () => {
   expect(await runAlone({}, importRows, { afterMs: 60_000 })).toEqual([]);
+});
+
+/** Invalidates every 2 ms while the only other replica goes away. Returns the codes of the warnings. */
+async function runBesideReplica(end) {
+  const network = new VirtualNetwork();
+  const logger = new MemoryLogger();
+  const start = options => {
+    const imports = [GwyhModule.forRoot({ network, keys: KEYS, ...options }), GwyhCacheModule.forRoot()];
+    return network.until(NestFactory.createApplicationContext(moduleOf({ imports }), { logger: false }));
+  };
+  const [bind, address] = [network.newAddress(), network.newAddress()];
+  const app = await start({ bind, peers: [], logger });
+  const replica = await start({ bind: address, peers: [bind], logger: new MemoryLogger() });
+  await network.run(5_000);
+
+  const writeAt = at => network.schedule(network.now() + at, () => void invalidate(app));
+  for (let at = 0; at < 500; at += 2) writeAt(at);
+  await network.run(20);
+  if (end === 'is cut off') network.partition([bind], [address]);
+  await network.until(replica.close());
+  await network.run(20_000);
+  await network.until(app.close());
+  return codesOf(logger);
+}
+
+it.each([
+  ['stops', false],
+  ['is cut off', true],
+])('an instance that invalidates while its only replica %s warns of a loss: %s', async (end, warns) => {
+  expect((await runBesideReplica(end)).includes('GWYH_EVENT_NOT_CONFIRMED')).toBe(warns);
 });
 
 it.each([
