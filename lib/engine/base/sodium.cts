@@ -42,21 +42,23 @@ function loadSodium(): Sodium {
   try {
     return require('sodium-native') as Sodium;
   } catch (error) {
+    const cause = rootCauseOf(error as NodeJS.ErrnoException);
     const fix =
-      process.permission !== undefined
+      cause.code === 'ERR_DLOPEN_DISABLED' || cause.code === 'ERR_ACCESS_DENIED'
         ? "Node.js's permission model needs --allow-addons, and on Linux --allow-fs-read=/etc/alpine-release. "
         : 'If you bundle the application, mark "sodium-native" as external and deploy it in node_modules. ';
+    const reason = String(cause.message).split('\n')[0];
     // oxlint-disable-next-line preserve-caught-error -- The cause lists dozens of paths, which would bury the remedy.
     throw new Error(
-      `nestjs-gwyh cannot load its native addon "sodium-native" (${reasonOf(error as Error)}). ${fix}` +
+      `nestjs-gwyh cannot load its native addon "sodium-native" (${reason}). ${fix}` +
         'Otherwise see the supported platforms in nestjs-gwyh/docs/guides/installation.md.',
     );
   }
 }
 
-/** The first line of the innermost error, which is the dynamic linker's if a binary was found. */
-function reasonOf(error: Error): string {
-  return error.cause ? reasonOf(error.cause as Error) : String(error.message).split('\n')[0]!;
+/** The innermost error, which is the dynamic linker's if a binary was found. */
+function rootCauseOf(error: NodeJS.ErrnoException): NodeJS.ErrnoException {
+  return error.cause ? rootCauseOf(error.cause as Error) : error;
 }
 
 export = loadSodium();
