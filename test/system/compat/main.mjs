@@ -71,6 +71,7 @@ const SCENARIOS = [
     run: (cluster, releases) => rollingUpgrade(cluster, releases, { isRolledBack: true }),
     options: { requests: true },
     isSlow: true,
+    needsMachine: true,
   },
   { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade, isSlow: true },
   {
