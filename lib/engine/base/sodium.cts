@@ -45,7 +45,8 @@ function loadSodium(): Sodium {
     const cause = rootCauseOf(error as NodeJS.ErrnoException);
     const fix =
       cause.code === 'ERR_DLOPEN_DISABLED' || cause.code === 'ERR_ACCESS_DENIED'
-        ? "Node.js's permission model needs --allow-addons, and on Linux --allow-fs-read=/etc/alpine-release. "
+        ? "If you use Node.js's permission model, it needs --allow-addons, " +
+          'and on Linux --allow-fs-read=/etc/alpine-release. '
         : 'If you bundle the application, mark "sodium-native" as external and deploy it in node_modules. ';
     const reason = String(cause.message).split('\n')[0];
     // oxlint-disable-next-line preserve-caught-error -- The cause lists dozens of paths, which would bury the remedy.
