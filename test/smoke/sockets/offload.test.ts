@@ -73,8 +73,8 @@ describe.runIf(HAS_OFFLOAD)('segmentation offload', () => {
     const log = line => lines.push(line);
     const cluster = await startCluster([true], { network, logger: { log, warn: log, error: log } });
     await expectBurst(cluster);
-    // On a slow machine, the burst itself causes backpressure.
-    const others = lines.filter(line => !/^(Backpressure|Joined)/.test(line));
+    // On a slow machine, the burst itself causes backpressure and a shortage of CPU.
+    const others = lines.filter(line => !/^(Backpressure|Joined)|GWYH_CLUSTER_CPU_STARVATION/.test(line));
     expect(others).toEqual([expect.stringMatching(/, offloaded socket\.$/), expect.stringMatching(/now off.*EIO/)]);
     expect(cluster.nodes[0].metrics()).toMatchObject({ socketOffload: 0, sendErrors: 0, datagramsLost: 0 });
   });
