@@ -274,3 +274,16 @@ it('a listener that adds two patterns before it answers is greeted with the firs
   lab.pass(3_000);
   expect(listener.take('eventPositions').map(({ knownEpoch }) => knownEpoch)).toEqual([0, 0, 0]);
 });
+
+it.each([
+  ['left', 0],
+  ['down', 2],
+])('invalidations for the last member, which is %s, are counted, and %i are logged', (state, count) => {
+  const logged = vi.spyOn(parts.undelivered, 'add');
+  bystander.become('left');
+  times(2, () => lab.emit(null, 1, [CACHE_LANE]));
+  listener.become(state);
+  lab.pass(40_000);
+  expect(lab.counters.broadcastsUndelivered).toBe(2);
+  expect(logged.mock.calls.reduce((sum, [events]) => sum + events, 0)).toBe(count);
+});
