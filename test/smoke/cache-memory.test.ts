@@ -44,10 +44,12 @@ it('a full cache takes at most 1.3 times maxBytes, whatever its values are', asy
       rows: () => Array.from({ length: 15 }, (_, id) => row(id)),
     };
     const sizes = {};
+    // All stay open: a closed cache that is collected late would offset the growth of the next.
+    globalThis.caches = [];
     for (const [name, load] of Object.entries(values)) {
-      const cache = new GwyhCache(node, options);
+      const cache = new GwyhCache(node, { ...options, namespace: name });
+      caches.push(cache);
       sizes[name] = await growthOf(1_500, i => cache.wrap('key:' + i, load));
-      cache.close();
     }
     const store = new GwyhKeyvStore(node, { ...options, invalidateOnSet: false });
     sizes.keyv = await growthOf(1_500, i => store.set('key:' + i, values.twoByte()));
