@@ -147,7 +147,7 @@ const OWNERS: Record<string, RegExp> = {
   'receiver-reports': /^peer\.reportRequestedAt$/,
   packer: /^peer\.(runLength|unpaddedLength|equalDatagrams)$/,
   unicast: /^peer\.unicastAt$/,
-  streams: /^stream\.(position|memberUntil|isIdle|zone|isLocal)/,
+  streams: /^stream\.(position|memberUntil|isIdle|wake|zone|isLocal)/,
   markers: /^stream\.(scopes|skipped)$/,
   backfill: /^stream\.isBackfilling$/,
   ordering: /^stream\.order\./,

@@ -3,6 +3,7 @@ import type { Dissemination } from '../../../lib/engine/broadcast/dissemination.
 import { MAX_PARTIALS, type Reassembly } from '../../../lib/engine/broadcast/message/reassembly.js';
 import type { Retransmission } from '../../../lib/engine/broadcast/repair/retransmission.js';
 import { CACHE_SEGMENTS, type SegmentCache } from '../../../lib/engine/broadcast/stream/segment-cache.js';
+import type { Streams } from '../../../lib/engine/broadcast/stream/streams.js';
 import { MAX_ANSWERED_HELLOS } from '../../../lib/engine/crypto/handshake/answered-hellos.js';
 import { MAX_OUTBOX } from '../../../lib/engine/crypto/handshake/handshake-outbox.js';
 import type { Handshakes } from '../../../lib/engine/crypto/handshake/handshakes.js';
@@ -97,9 +98,18 @@ export function checkProbes(probes: IndirectProbes): void {
 }
 
 export function checkDissemination(dissemination: Dissemination): void {
+  checkStreams(dissemination.streams);
   checkRepair(dissemination.retransmission);
   checkCache(dissemination.cache);
   checkReassembly(dissemination['receiver'].reassembly);
+}
+
+function checkStreams(streams: Streams): void {
+  for (const stream of streams.table) {
+    if (streams['awake'].has(stream)) continue;
+    const isDormant = stream.links.size === 0 && !stream.hasStaleSegments && streams['members'].isLive(stream.id);
+    if (!isDormant) throw new Error('sweeps skip a stream that has something to free');
+  }
 }
 
 export function checkRepair(retransmission: Retransmission): void {

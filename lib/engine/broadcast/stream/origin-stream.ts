@@ -53,6 +53,8 @@ export class OriginStream {
   memberUntil = -Infinity;
   /** Whether the last sweep found it ready for removal. */
   isIdle = false;
+  /** Set while the stream is dormant, which sweeps skip. Called when it has something to free or to expire again. */
+  wake: ((stream: OriginStream) => void) | undefined = undefined;
   /** Whether stale segments arrived since the last new one, which may indicate forged sequences. */
   hasStaleSegments = false;
   /** Highest sequence that arrived here, and when. */
@@ -156,6 +158,7 @@ export class OriginStream {
   }
 
   link(peer: Peer): StreamLink {
+    this.wake?.(this);
     return this.links.get(peer) ?? put(this.links, peer, new StreamLink(this, peer));
   }
 
@@ -166,6 +169,7 @@ export class OriginStream {
   /** A segment was dropped as too old, or as one of an earlier boot. */
   staleSegmentArrived(): void {
     this.hasStaleSegments = true;
+    this.wake?.(this);
   }
 
   /** A new segment arrived, or was made. */

@@ -15,6 +15,8 @@ const MAX_DEPARTED = 4 * MAX_REPORTED_DEPARTED;
 export class PositionTable {
   private onChange: ((now: number) => void) | undefined;
   private readonly byId = new Map<NodeId, StreamPosition>();
+  /** The positions that a sweep visits: those of departed origins, and those whose presence it has yet to check. */
+  private readonly swept = new Map<NodeId, StreamPosition>();
   private changed: StreamPosition[] = [];
   private reportedSince = -Infinity;
 
@@ -33,11 +35,24 @@ export class PositionTable {
     if (known === undefined && this.size >= MAX_ORIGINS + MAX_DEPARTED) return undefined;
     const position = new StreamPosition(id, boot);
     this.byId.set(id, position);
+    this.swept.set(id, position);
     return position;
   }
 
   remove(id: NodeId): void {
     this.byId.delete(id);
+    this.swept.delete(id);
+  }
+
+  /**
+   * Call when an origin may have departed. A sweep that has found it present does not ask again.
+   * @param sweptAt when the last sweep ran.
+   */
+  review(id: NodeId, sweptAt: number): void {
+    const position = this.byId.get(id);
+    if (position === undefined || this.swept.has(id)) return;
+    position.presentAt = sweptAt;
+    this.swept.set(id, position);
   }
 
   /** Sets the function that is called at the first change after `takeChanged()`. */
@@ -64,12 +79,17 @@ export class PositionTable {
   }
 
   /** Forgets the oldest departed origins beyond the limit. */
-  sweep(isPresent: (id: NodeId) => boolean, now: number): void {
+  sweep(isPresent: (id: NodeId) => boolean): void {
     const departed: StreamPosition[] = [];
-    for (const position of this.byId.values()) {
-      if (isPresent(position.id)) position.presentAt = now;
-      else if (position.highest === 0) this.remove(position.id);
-      else departed.push(position);
+    for (const position of this.swept.values()) {
+      if (isPresent(position.id)) {
+        position.presentAt = Infinity;
+        this.swept.delete(position.id);
+      } else if (position.highest === 0) {
+        this.remove(position.id);
+      } else {
+        departed.push(position);
+      }
     }
     if (departed.length <= MAX_REPORTED_DEPARTED) return;
     departed.sort((a, b) => recency(b) - recency(a));

@@ -25,7 +25,7 @@ export class StreamPosition {
   isTracked = false;
   /** Sequences up to here were delivered or reported before the stream's dedupe window was released. */
   retired = 0;
-  /** When the origin was last seen to be a member, or to have a stream here. */
+  /** When the origin was last seen to be a member, or to have a stream here. Infinity while it still is. */
   presentAt = -Infinity;
   /** Whether it is in the table's list of changes. */
   isChanged = false;

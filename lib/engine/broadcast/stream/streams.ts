@@ -17,6 +17,9 @@ export class Streams {
   readonly table = new OriginTable();
   readonly positions = new PositionTable();
   private readonly byTag = new Map<number, OriginStream>();
+  /** The streams that a sweep visits. The others are dormant: quiet streams of members, without link state. */
+  private readonly awake = new Set<OriginStream>();
+  private sweptAt = -Infinity;
   /** Lookup cache: consecutive continuations usually belong to one message. */
   private last: OriginStream | undefined;
   /** When we had our first link. */
@@ -33,8 +36,10 @@ export class Streams {
     private readonly ended: (stream: OriginStream) => void,
   ) {
     this.table.add(own);
+    this.awake.add(own);
     this.register(own, this.positions.obtain(own.id, own.boot)!);
     own.position.markTracked();
+    members.watch({ removed: ({ id }) => this.memberRemoved(id) });
   }
 
   /** Looks up the origin's zone, unless it is known. */
@@ -130,26 +135,49 @@ export class Streams {
    * segment reveals a gap, and so do those of recent members, which may only be partitioned.
    */
   removeIdle(now: number): void {
-    for (const stream of this.table) {
-      const isAtRest =
-        now - stream.activeAt > LARGE_TREE_IDLE_MS && stream.gap === undefined && !isLargeInFlight(stream);
-      if (isAtRest) stream.rest();
-      if (this.members.isLive(stream.id)) stream.memberUntil = now;
-      // Expire a member's stream too if all its segments count as stale, or it would stay silenced.
-      const lastAt = stream.hasStaleSegments ? stream.activeAt : Math.max(stream.activeAt, stream.memberUntil);
-      const wasIdle = stream.isIdle;
-      stream.isIdle =
-        stream !== this.own && now - lastAt >= ORIGIN_IDLE_MS && (stream.gap === undefined || stream.hasStaleSegments);
-      // One more sweep, because after a long freeze a gap is abandoned only now, and has yet to be reported.
-      if (!stream.isIdle || !wasIdle) continue;
-      this.ended(stream);
-      this.table.remove(stream);
-      this.byTag.delete(stream.tag);
-      if (this.last === stream) this.last = undefined;
-      stream.position.retired = stream.window.highest;
-      if (stream.hasStaleSegments && this.members.isLive(stream.id)) this.positions.remove(stream.id);
-    }
-    this.positions.sweep(id => this.table.get(id) !== undefined || this.members.isLive(id), now);
+    for (const stream of this.awake) this.sweep(stream, now);
+    this.positions.sweep(id => this.table.get(id) !== undefined || this.members.isLive(id));
+    this.sweptAt = now;
+  }
+
+  private sweep(stream: OriginStream, now: number): void {
+    const isAtRest = now - stream.activeAt > LARGE_TREE_IDLE_MS && stream.gap === undefined && !isLargeInFlight(stream);
+    if (isAtRest) stream.rest();
+    const isOfMember = this.members.isLive(stream.id);
+    if (isOfMember) stream.memberUntil = now;
+    // Expire a member's stream too if all its segments count as stale, or it would stay silenced.
+    const lastAt = stream.hasStaleSegments ? stream.activeAt : Math.max(stream.activeAt, stream.memberUntil);
+    const wasIdle = stream.isIdle;
+    stream.isIdle =
+      stream !== this.own && now - lastAt >= ORIGIN_IDLE_MS && (stream.gap === undefined || stream.hasStaleSegments);
+    // One more sweep, because after a long freeze a gap is abandoned only now, and has yet to be reported.
+    if (stream.isIdle && wasIdle) return this.remove(stream);
+    if (!isOfMember || stream.hasStaleSegments || stream.links.size > 0) return;
+    this.awake.delete(stream);
+    stream.wake = this.wake;
+  }
+
+  private readonly wake = (stream: OriginStream): void => {
+    stream.wake = undefined;
+    stream.memberUntil = this.sweptAt;
+    this.awake.add(stream);
+  };
+
+  private memberRemoved(id: NodeId): void {
+    const stream = this.table.get(id);
+    stream?.wake?.(stream);
+    this.positions.review(id, this.sweptAt);
+  }
+
+  private remove(stream: OriginStream): void {
+    this.ended(stream);
+    this.table.remove(stream);
+    this.byTag.delete(stream.tag);
+    this.awake.delete(stream);
+    if (this.last === stream) this.last = undefined;
+    stream.position.retired = stream.window.highest;
+    if (stream.hasStaleSegments && this.members.isLive(stream.id)) this.positions.remove(stream.id);
+    else this.positions.review(stream.id, this.sweptAt);
   }
 
   private begin(idBytes: Uint8Array, boot: number, expectedFrom: number, now: number): OriginStream | undefined {
@@ -157,6 +185,7 @@ export class Streams {
     if (position === undefined) return this.overflow();
     const stream = new OriginStream(idBytes, boot, Math.max(expectedFrom, position.retired + 1), now);
     if (!this.table.add(stream)) return this.overflow();
+    this.awake.add(stream);
     if (position.retired > 0) stream.window.resumeAfter(position.retired);
     this.register(stream, position);
     this.onStreamCreated(stream, now);

@@ -24,11 +24,12 @@ export interface SegmentFields {
 
 /** The broadcasts of one node, fed with frames of its peers. */
 export class BroadcastLab extends EngineLab {
+  readonly members = new MemberTable();
   readonly dissemination: Dissemination;
 
   constructor(overrides: Partial<EngineOptions> = {}) {
     super(overrides);
-    this.dissemination = new Dissemination(this.context, this.peers, new MemberTable(), BOOT, 0);
+    this.dissemination = new Dissemination(this.context, this.peers, this.members, BOOT, 0);
     this.dissemination.joined(0);
   }
 

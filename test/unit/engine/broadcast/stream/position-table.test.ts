@@ -79,15 +79,17 @@ describe('the table of positions', () => {
 
   it('reports no empty position, and forgets it when its origin is gone', () => {
     for (const id of ['present', 'gone']) table.obtain(id, 1);
-    table.sweep(id => id === 'present', 0);
+    table.sweep(id => id === 'present');
     expect([table.reported(), table.get('gone'), table.size]).toEqual([[], undefined, 1]);
   });
 
   it('reports the latest 1,024 departed origins and keeps 4,096, counting from when each was last present', () => {
     for (let i = 1; i <= 4_100; i++) table.obtain(`${i}`, 1).advance(1, i);
-    table.sweep(id => id === '1' || id === '2' || Number(id) > 100, 0);
-    table.sweep(id => id === '1' || id === '2', 9_000);
-    table.sweep(id => id === '1', 9_001);
+    table.sweep(id => id === '1' || id === '2' || Number(id) > 100);
+    for (let i = 101; i <= 4_100; i++) table.review(`${i}`, 0);
+    table.sweep(id => id === '1' || id === '2');
+    table.review('2', 9_000);
+    table.sweep(id => id === '1');
     const reported = table.reported().map(({ id }) => Number(id));
     expect([reported.length, ...reported.slice(0, 3)]).toEqual([1_025, 1, 2, 4_100 - 1_022]);
     expect([table.size, table.get('5'), table.get('6')?.id]).toEqual([4_097, undefined, '6']);

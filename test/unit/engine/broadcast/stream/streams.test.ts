@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeIdToBytes } from '../../../../../lib/engine/base/node-id.js';
 import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
@@ -227,6 +227,72 @@ describe('an origin that was silent for long', () => {
     lab.segment(peer, 2, 12 * 60_000);
     expect(lab.stream(ORIGIN)).toMatchObject({ newest: 2 });
     expect(lab.delivered).toBe(2);
+  });
+});
+
+describe('the stream of a member that was silent for an hour', () => {
+  const MINUTE = 60_000;
+  const HOUR = 60 * MINUTE;
+  const member = { id: idOf(0x77), incarnation: 1, state: 'up', endpoint: { address: '10.0.0.9', port: 1 }, zone: 'a' };
+
+  /** Sweeps on time, every 10 s. */
+  function pass(from, to) {
+    for (let now = from; now <= to; now += 1_000) {
+      lab.advanceTo(now);
+      takeFrom(peer);
+    }
+  }
+
+  beforeEach(() => {
+    lab.members.merge(member, 0);
+    lab.segment(peer, 5, 100);
+    pass(1_000, HOUR);
+  });
+
+  it('is not visited by sweeps, and its position is still reported', () => {
+    const { streams } = lab.dissemination;
+    const isLive = vi.spyOn(lab.members, 'isLive');
+    const get = vi.spyOn(streams.table, 'get');
+    pass(HOUR, HOUR + MINUTE);
+    expect([...isLive.mock.calls, ...get.mock.calls].flat()).not.toContain(member.id);
+    expect(streams.positions.reported()).toEqual([lab.stream().position]);
+  });
+
+  it.each([
+    ['a segment', () => lab.segment(peer, 6, HOUR)],
+    ['an IHAVE', () => lab.ihave(peer, 5, HOUR)],
+  ])('forgets again what it knows of a link after %s', (_, arrive) => {
+    arrive();
+    expect(lab.stream().links.size).toBe(1);
+    pass(HOUR, HOUR + 2 * MINUTE);
+    expect(lab.stream().links.size).toBe(0);
+  });
+
+  it('is removed ten minutes after the member has gone, and its position counts as departed since then', () => {
+    const { position } = lab.stream();
+    lab.members.merge({ ...member, state: 'left' }, HOUR);
+    pass(HOUR, HOUR + 10 * MINUTE);
+    expect(lab.stream()).toBeDefined();
+    pass(HOUR + 10 * MINUTE, HOUR + 11 * MINUTE);
+    expect([lab.stream(), position.presentAt]).toEqual([undefined, HOUR + 10 * MINUTE]);
+  });
+
+  it('is removed when its segments count as stale', () => {
+    lab.segment(peer, 1, HOUR, { boot: BOOT - 1 });
+    pass(HOUR, HOUR + MINUTE);
+    expect(lab.stream()).toBeUndefined();
+  });
+
+  it('stays when the empty position of another member goes with that member', () => {
+    const { streams } = lab.dissemination;
+    const other = { ...member, id: idOf(0x78) };
+    lab.members.merge(other, HOUR);
+    streams.positionOf(other.id, BOOT);
+    pass(HOUR, HOUR + MINUTE);
+    expect(streams.positions.get(other.id)).toBeDefined();
+    lab.members.merge({ ...other, state: 'left' }, HOUR + MINUTE);
+    pass(HOUR + MINUTE, HOUR + 2 * MINUTE);
+    expect([streams.positions.get(other.id), lab.stream()?.newest]).toEqual([undefined, 5]);
   });
 });
 
