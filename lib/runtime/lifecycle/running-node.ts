@@ -295,7 +295,7 @@ export class RunningNode {
       case 'message_lost':
         return parts.listeners.messageLost.emit(event.message);
       case 'missed':
-        return this.isClosing ? undefined : parts.missed.add(event, event.channel);
+        return parts.missed.add(event, event.channel);
       case 'gap_skipped':
         return parts.missed.raise();
       case 'progress':

@@ -64,11 +64,11 @@ describe("the engine's report", () => {
     expect(cluster.missed).toMatchObject([{ reason: 'lost', count: 2 }]);
   });
 
-  it('of missed events is ignored by a closing node', async () => {
+  it('of missed events is raised by a closing node too, which still handles the events behind the gap', async () => {
     const closing = node.close();
     missed();
     await cluster.outcome(closing);
-    expect(cluster.complaints).toEqual([]);
+    expect(cluster.missed).toMatchObject([{ reason: 'lost', count: 2 }]);
   });
 
   it('of a path is published, but only for a live member', async () => {
