@@ -1,9 +1,18 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
+function startWith(...flags) {
+  const args = [...flags, 'dist/unbundled/lib/engine/base/sodium.cjs'];
+  return spawnSync(process.execPath, args, { encoding: 'utf8' }).stderr;
+}
+
 it('a start that the permission model denies names the flags that it needs', () => {
   const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';
-  const args = [flag, '--allow-fs-read=*', 'dist/unbundled/lib/engine/base/sodium.cjs'];
-  const { stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  expect(stderr).toMatch(/^Error: nestjs-gwyh cannot load .* needs --allow-addons/m);
+  expect(startWith(flag, '--allow-fs-read=*')).toMatch(/^Error: nestjs-gwyh cannot load .* needs --allow-addons/m);
+});
+
+it('a start with --no-addons says that addons are disabled, and does not blame a bundler', () => {
+  const [line] = startWith('--no-addons').match(/^Error: nestjs-gwyh cannot load .*/m);
+  expect(line).toContain('addons is disabled');
+  expect(line).not.toContain('bundle');
 });
