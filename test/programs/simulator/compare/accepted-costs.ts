@@ -20,9 +20,10 @@ export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
     ratios: { loads: 2, failedReads: 16 },
   },
   {
-    reason: 'A sender logs the events that were outstanding when a slow listener stopped.',
+    reason: 'A sender logs the events that were outstanding when a slow listener, or one on a full link, stopped.',
     releases: ['0.13.0'],
-    appliesTo: ({ handlers, deploy }) => handlers.slowListeners > 0 && deploy !== undefined,
+    appliesTo: ({ handlers, limit, deploy }) =>
+      (handlers.slowListeners > 0 || limit !== undefined) && deploy !== undefined,
     ratios: { warnings: 1.5 },
   },
 ];
