@@ -22,6 +22,14 @@ beforeEach(() => {
 
 const drops = () => lab.context.counters.drops;
 
+/** Sweeps on time, every 10 s. */
+function pass(from, to) {
+  for (let now = from; now <= to; now += 1_000) {
+    lab.advanceTo(now);
+    takeFrom(peer);
+  }
+}
+
 describe('what a stream knows of links', () => {
   it.each([
     ['is forgotten when it was silent for a minute', 71_000, 0],
@@ -234,14 +242,6 @@ describe('the stream of a member that was silent for an hour', () => {
   const MINUTE = 60_000;
   const HOUR = 60 * MINUTE;
   const member = { id: idOf(0x77), incarnation: 1, state: 'up', endpoint: { address: '10.0.0.9', port: 1 }, zone: 'a' };
-
-  /** Sweeps on time, every 10 s. */
-  function pass(from, to) {
-    for (let now = from; now <= to; now += 1_000) {
-      lab.advanceTo(now);
-      takeFrom(peer);
-    }
-  }
 
   beforeEach(() => {
     lab.members.merge(member, 0);
