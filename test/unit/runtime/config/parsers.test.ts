@@ -176,7 +176,7 @@ describe('a misspelled name', () => {
   it.each([
     ['bont', 'bind'],
     ['bost', undefined],
-    ['clusXXXX', 'cluster'],
+    ['clus1234', 'cluster'],
     ['myOwnCluster', 'cluster'],
     ['zones', 'zones'],
     [`${'x'.repeat(256)}cluster`, undefined],
