@@ -1,6 +1,0 @@
-import { GwyhServer } from 'nestjs-gwyh';
-
-export class AuditedServer extends GwyhServer {
-  readonly warnings: string[] = [];
-  readonly defaultRetries = 3;
-}
