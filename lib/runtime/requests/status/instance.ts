@@ -6,7 +6,7 @@ import type { InstanceInfo } from './status-types.js';
 import { UNKNOWN_SERVICE } from '../../base/reserved-names.js';
 
 /** A constant, because a bundle has no package.json of this library. A test keeps the two equal. */
-const LIBRARY_VERSION = '0.15.0';
+const LIBRARY_VERSION = '0.16.0';
 
 export function describeInstance({ service, network, bind }: NodeSettings): InstanceInfo {
   const application = ownApplication();
