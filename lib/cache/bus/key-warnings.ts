@@ -5,7 +5,7 @@ import type { CommonSettings } from '../base/cache-options.js';
 import { quoteKey, type CacheTopic } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 
-/** How many prefixes may draw a warning with one code in one interval. Keys that begin with a token have a prefix each. */
+/** How many prefixes may draw a warning with one reason in one interval. Keys that begin with a token have a prefix each. */
 const MAX_PREFIXES = 50;
 
 /** A mistake in the code stays until the next deploy. */
@@ -17,9 +17,15 @@ export interface NamedKey {
   readonly key?: string;
 }
 
-/** Logs each code once an hour for each prefix of a key, so that one mistake does not hide another. */
+interface Repetition {
+  /** Separates the warnings that share a code. */
+  readonly reason?: string;
+  readonly intervalMs?: number;
+}
+
+/** Logs each code and reason once an hour for each prefix of a key, so that one mistake does not hide another. */
 export class KeyWarnings {
-  private readonly throttles = new Map<WarningCode, LogThrottle>();
+  private readonly throttles = new Map<string, LogThrottle>();
 
   constructor(
     private readonly clock: GwyhNode['clock'],
@@ -28,10 +34,16 @@ export class KeyWarnings {
   ) {}
 
   /** @param predicate continues "The value of the cache key …". */
-  warn(code: WarningCode, { id, key }: NamedKey, predicate: string, intervalMs = INTERVAL_MS): void {
+  warn(
+    code: WarningCode,
+    { id, key }: NamedKey,
+    predicate: string,
+    { reason = '', intervalMs = INTERVAL_MS }: Repetition = {},
+  ): void {
     const { namespace, name = id } = parseId(this.topic, id);
-    if (!this.throttles.has(code)) this.throttles.set(code, new LogThrottle(this.clock, intervalMs, MAX_PREFIXES));
-    if (!this.throttles.get(code)!.admit(prefixOf(key ?? name, namespace))) return;
+    const kind = `${code} ${reason}`;
+    if (!this.throttles.has(kind)) this.throttles.set(kind, new LogThrottle(this.clock, intervalMs, MAX_PREFIXES));
+    if (!this.throttles.get(kind)!.admit(prefixOf(key ?? name, namespace))) return;
     const place = namespace.length === 0 ? '' : ` in the namespace ${quoteKey(namespace.join(' > '))}`;
     this.settings.logger.warn(code, `The value of the cache key ${quoteKey(key ?? name)}${place} ${predicate}`);
   }

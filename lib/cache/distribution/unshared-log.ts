@@ -2,22 +2,11 @@ import type { KeyWarnings, NamedKey } from '../bus/key-warnings.js';
 
 /** Why a replica loads for itself despite `distribute`. A reason without advice passes by itself. */
 const ADVICE = {
-  class: {
-    code: 'GWYH_CACHE_DISTRIBUTE_CLASS',
-    cause: 'it would not survive serialization (reason: class).',
-  },
-  size: {
-    code: 'GWYH_CACHE_DISTRIBUTE_TOO_LARGE',
-    cause: 'it is over 256 KiB or "maxMessageBytes" (reason: size). Cache smaller parts, or set "distribute: false".',
-  },
-  'second-cache': {
-    code: 'GWYH_CACHE_DISTRIBUTE_SECOND_CACHE',
-    cause: 'an older cache of this node has the same keys (reason: second-cache). Give each cache its own "namespace".',
-  },
-  'no-service': {
-    code: 'GWYH_CACHE_DISTRIBUTE_NO_SERVICE',
-    cause: 'this node cannot tell which members are its replicas (reason: no-service). Set "service".',
-  },
+  class: 'it would not survive serialization (reason: class).',
+  size: 'it is over 256 KiB or "maxMessageBytes" (reason: size). Cache smaller parts, or set "distribute: false".',
+  'second-cache':
+    'an older cache of this node has the same keys (reason: second-cache). Give each cache its own "namespace".',
+  'no-service': 'this node cannot tell which members are its replicas (reason: no-service). Set "service".',
   // It concerns all keys, so `Replicas` warns of it.
   zone: undefined,
   home: undefined,
@@ -40,7 +29,7 @@ export class UnsharedLog {
     this.totals[reason] = (this.totals[reason] ?? 0) + 1;
     const advice = ADVICE[reason];
     if (advice === undefined) return;
-    const cause = obstacle === undefined ? advice.cause : `${advice.cause} ${obstacle}`;
-    this.warnings.warn(advice.code, key, `is loaded by each replica, because ${cause}`);
+    const cause = obstacle === undefined ? advice : `${advice} ${obstacle}`;
+    this.warnings.warn('GWYH_CACHE_NOT_DISTRIBUTED', key, `is loaded by each replica, because ${cause}`, { reason });
   }
 }

@@ -36,7 +36,7 @@ export class CopyWarnings {
   private warnOfLostClass(key: string, name: string): void {
     if (!this.throttle.admit(`class ${name}`)) return;
     this.logger.warn(
-      'GWYH_CACHE_COPY_LOSES_CLASS',
+      'GWYH_CACHE_COPY_CHANGES_VALUE',
       `The option "copy" has turned an instance of ${JSON.stringify(name)} into a plain object, in the value of the ` +
         `cache key ${quoteKey(key)}. Its methods are gone, and @Exclude() no longer hides its fields. ${REMEDY}`,
     );

@@ -46,8 +46,7 @@ export class HangWarning {
   }
 
   warnOfTimeout({ message }: Error, scope: Scope): void {
-    if (mayHoldConnection(scope)) this.client.warn('GWYH_CACHE_LOAD_POOL_EXHAUSTED', `${message} ${SECOND_CONNECTION}`);
-    else this.client.warn('GWYH_CACHE_LOAD_TIMEOUT', message);
+    this.warn(scope, message);
   }
 
   private check(): void {
@@ -64,9 +63,13 @@ export class HangWarning {
     const problem =
       `The load of the cache key ${quoteKey(read.key)} has run for ${HANG_MS / 1_000} s, and its callers are still ` +
       'waiting. Set "loadTimeoutMs" to limit how long they wait.';
-    // A full pool also stops all other loads, whose warning must not hide this one.
-    if (mayHoldConnection(scope)) this.client.warn('GWYH_CACHE_LOAD_POOL_EXHAUSTED', `${problem} ${SECOND_CONNECTION}`);
-    else this.client.warn('GWYH_CACHE_LOAD_STUCK', `${problem} ${UNFOLLOWED_READERS}`);
+    this.warn(scope, problem, ` ${UNFOLLOWED_READERS}`);
+  }
+
+  /** A full pool also stops all other loads, whose warning must not hide the one that names the cause. */
+  private warn(scope: Scope, problem: string, otherCause = ''): void {
+    if (mayHoldConnection(scope)) this.client.warn('GWYH_CACHE_LOAD_STUCK', `${problem} ${SECOND_CONNECTION}`, 'pool');
+    else this.client.warn('GWYH_CACHE_LOAD_STUCK', problem + otherCause);
   }
 }
 

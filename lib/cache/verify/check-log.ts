@@ -68,7 +68,7 @@ export class CheckLog {
 
   reportUnstable(key: DifferingKey): void {
     const text = `differs on every load, so it cannot be verified. ${explain(key.difference, UNSTABLE_REMEDY)}`;
-    this.parts.client.keyWarnings.warn('GWYH_CACHE_VERIFY_UNSTABLE', key, text, Infinity);
+    this.parts.client.keyWarnings.warn('GWYH_CACHE_VERIFY_UNSTABLE', key, text, { intervalMs: Infinity });
   }
 }
 

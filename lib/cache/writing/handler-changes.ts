@@ -117,9 +117,10 @@ export class HandlerChanges {
 
   private warnOfUnconfirmed(error: unknown): void {
     this.client.warn(
-      'GWYH_CACHE_INVALIDATION_UNCONFIRMED',
+      'GWYH_CACHE_INVALIDATION_FAILED',
       'The cache sent an invalidation again when its handler ended, and not all instances confirmed it. To receive ' +
         `this failure as an error, invalidate after the commit or within cache.transaction(). ${String(error)}`,
+      'unconfirmed',
     );
   }
 }

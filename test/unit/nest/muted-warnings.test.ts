@@ -27,7 +27,7 @@ afterEach(() => vi.unstubAllEnvs());
 
 describe.each([
   ['a cache', 'GWYH_CACHE_NODE_NOT_STARTED', (node, logger) => new GwyhCache(node, { logger }).wrap('a', () => 1)],
-  ['a store', 'GWYH_KEYV_TTL_INVALID', (node, logger) => new GwyhKeyvStore(node, { logger }).set('a', 'b', 'soon')],
+  ['a store', 'GWYH_CACHE_NOT_CACHED', (node, logger) => new GwyhKeyvStore(node, { logger }).set('a', 'b', 'soon')],
   ['a client', 'GWYH_MODULE_OVERRIDE_UNUSED', (node, logger) => new Client(node, { logger })],
   [
     'a client with its own node',

@@ -126,13 +126,21 @@ describe('values that are not kept', () => {
     expect([warnings.length, totals['inner-overtaken']]).toEqual([count, 20]);
   });
 
+  it('draw one warning for each reason', () => {
+    for (const reason of ['size', 'single-use', 'size']) log.recordUnstored(reason, { id: '/k' });
+    expect(warnings.map(line => /^GWYH_CACHE_NOT_CACHED .*\(reason: (.*?)\)/.exec(line)[1])).toEqual([
+      'size',
+      'single-use',
+    ]);
+  });
+
   it('draw a warning from the 100th unrelated drop on, unless it is intended', () => {
     times(100, () => log.recordDropped('inherited', '/k'));
     times(99, () => log.recordDropped('unknown-tags', '/early'));
     log.recordDropped('unknown-tags', '/k');
     expect(totals).toEqual({ inherited: 100, 'unknown-tags': 100 });
     expect(warnings).toEqual([
-      expect.stringMatching(/^GWYH_CACHE_TAGS_UNKNOWN .*"k" is dropped .*unknown-tags\)\. Return null/),
+      expect.stringMatching(/^GWYH_CACHE_NOT_CACHED .*"k" is dropped .*unknown-tags\)\. Return null/),
     ]);
   });
 
@@ -142,7 +150,7 @@ describe('values that are not kept', () => {
     unshared.record('class', { id: '/k' }, 'It has a Date.');
     expect(totals).toEqual({ home: 2, size: 1, class: 1 });
     expect(warnings).toEqual([
-      expect.stringMatching(/TOO_LARGE .*false"\.$/),
+      expect.stringMatching(/NOT_DISTRIBUTED .*reason: size.*false"\.$/),
       expect.stringMatching(/class\)\. It has a Date\.$/),
     ]);
   });

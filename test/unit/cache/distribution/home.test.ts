@@ -194,7 +194,7 @@ describe('replicas', () => {
     const steps = [[0, 'us'], [59_999, 'us'], [1, 'us'], [0, 'eu'], [60_000, 'us'], [60_000]];
     expect(steps.map(step => missAfter(...step))).toEqual([false, false, true, false, false, false]);
     times(2, () => replicas.warnOfZonesOnce());
-    expect(warnings).toEqual([expect.stringMatching(/ALONE_IN_ZONE .*"eu" \(reason: zone\).*distributeAcrossZones/)]);
+    expect(warnings).toEqual([expect.stringMatching(/NOT_DISTRIBUTED .*"eu" \(reason: zone\).*distributeAcrossZones/)]);
   });
 
   it('share only with the same namespace and the same choice of zones', () => {

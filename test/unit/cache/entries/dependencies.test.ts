@@ -140,20 +140,20 @@ const throwing = () => ({ toJSON: () => JSON.parse('{') });
 const after = (count, part) => [...times(count, () => 0), part];
 
 it.each([
-  ['LOSES_CLASS', after(3, new Row()), after(3, { id: 1 })],
+  ['turned', after(3, new Row()), after(3, { id: 1 })],
   ['', after(4, new Row()), after(4, { id: 1 })],
-  ['LOSES_CLASS', new Map([[1, new Row()]]), new Map([[1, { id: 1 }]])],
-  ['LOSES_CLASS', new Set([new Row()]), new Set([{ id: 1 }])],
-  ['LOSES_CLASS', { ...after(63, new Row()) }, { ...after(63, { id: 1 }) }],
+  ['turned', new Map([[1, new Row()]]), new Map([[1, { id: 1 }]])],
+  ['turned', new Set([new Row()]), new Set([{ id: 1 }])],
+  ['turned', { ...after(63, new Row()) }, { ...after(63, { id: 1 }) }],
   ['', { ...after(64, new Row()) }, { ...after(64, { id: 1 }) }],
   ['', new Row(), new Row()],
-  ['CHANGES_VALUE', { a: new Row() }, {}],
-  ['CHANGES_VALUE', {}, throwing()],
+  ['changed', { a: new Row() }, {}],
+  ['changed', {}, throwing()],
   ['', throwing(), throwing()],
   ['', throwing(), {}],
-])('a copy draws the warning "%s" once (%#)', (code, original, copy) => {
-  const codes = [];
-  const warnings = new CopyWarnings({ warn: each => codes.push(each.replace('GWYH_CACHE_COPY_', '')) });
+])('a copy draws the warning "%s" once (%#)', (verb, original, copy) => {
+  const verbs = [];
+  const warnings = new CopyWarnings({ warn: (_, message) => verbs.push(/has (\w+)/.exec(message)[1]) });
   times(2, () => warnings.check('k', original, copy));
-  expect(codes.join()).toBe(code);
+  expect(verbs.join()).toBe(verb);
 });

@@ -90,7 +90,7 @@ describe("a handler's invalidation", () => {
     client.error = new Error('down');
     await changes.end('completed');
     expect(client.warn.mock.calls).toEqual([
-      ['GWYH_CACHE_INVALIDATION_UNCONFIRMED', expect.stringMatching(/handler ended.*Error: down$/)],
+      ['GWYH_CACHE_INVALIDATION_FAILED', expect.stringMatching(/handler ended.*Error: down$/), 'unconfirmed'],
     ]);
   });
 
