@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { GWYH_VISITOR, GwyhNode, type GwyhNodeOptionsInput, GwyhNotReadyError } from '../runtime/index.js';
-import { toolInternalsOf } from '../runtime/internal.js';
+import { localSeedPort, toolInternalsOf } from '../runtime/internal.js';
 import type { GlobalFlags } from './arguments.js';
 import { CommandError, Exit } from './exit.js';
 import { printError, stdout } from './output.js';
@@ -99,8 +99,9 @@ async function findLocalSeeds({ timeout }: GlobalFlags, environment: NodeJS.Proc
   if (environment.GWYH_PEERS?.trim()) return undefined;
   // The host that an instance binds. Windows would let a socket on loopback take the datagrams of one on all interfaces.
   const host = hasKeys(environment) ? '0.0.0.0' : '127.0.0.1';
-  const caller = await findCallerOf(host, DEFAULT_PORT, Math.min(timeout, CALLER_WAIT_MS));
-  return caller === undefined ? undefined : [`127.0.0.1:${DEFAULT_PORT}`, caller];
+  const port = localSeedPort(environment);
+  const caller = await findCallerOf(host, port, Math.min(timeout, CALLER_WAIT_MS));
+  return caller === undefined ? undefined : [`127.0.0.1:${port}`, caller];
 }
 
 function hasKeys({ GWYH_KEYS, GWYH_KEYS_FILE }: NodeJS.ProcessEnv): boolean {

@@ -26,11 +26,8 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
   GWYH_CONFIG_KEY_SUSPICIOUS: {
     cause:
       'A cluster key is used as a passphrase, but looks like a mistake. It contains quotes, whitespace, invisible ' +
-      'characters or JSON syntax, or it looks like a raw key without a correct prefix, a placeholder, a file path ' +
-      'or a secret reference.',
-    remedy:
-      'Replace the key by key rotation, because editing it would split a running cluster. Placeholders, paths and ' +
-      'references can be guessed, so replace those promptly.',
+      'characters or JSON syntax, or it looks like a raw key without a correct prefix.',
+    remedy: 'Replace the key by key rotation, because editing it would split a running cluster.',
     see: '../operations/deployment.md#key-rotation',
   },
   GWYH_CONFIG_PASSPHRASE_MEMORY: {

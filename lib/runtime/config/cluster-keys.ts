@@ -4,8 +4,8 @@ import { GwyhOptionsError, REDACTED } from '../base/errors.js';
 import type { Log } from '../base/log.js';
 import { consoleLogger } from '../base/logger.js';
 
-/** Minimum passphrase length. A recorded Hello allows offline guessing, so short passphrases are refused. */
-export const MIN_PASSPHRASE = 8;
+export const KEY_FIX =
+  'Make a key with "npx nestjs-gwyh keygen", or use "hex:" with the output of "openssl rand -hex 32".';
 
 const RAW_KEY_BYTES = 32;
 
@@ -83,12 +83,13 @@ function stretch(passphrase: string, cluster: string, log: Log | undefined): Pro
 
 /** Under a container's limit the allocation succeeds, and the kernel then kills the process without a word. */
 function warnOfLowMemory(log: Log): void {
-  // Without a limit, this is 0, undefined or huge. Other runtimes may lack the function.
+  // This may be a soft limit, which kills nothing. Without a limit, it is 0, undefined or huge. Other runtimes may lack the function.
   const limit = process.constrainedMemory?.() || Infinity;
   if (limit === Infinity || process.memoryUsage.rss() + sodium.crypto_pwhash_MEMLIMIT_MODERATE <= limit) return;
   const message =
     'Deriving a key from a passphrase takes 256 MiB of memory on top of what the process uses, and its limit is ' +
-    `${Math.round(limit / 2 ** 20)} MiB. The system may kill it now. Raise the limit, or use a "hex:" key.`;
+    `${Math.round(limit / 2 ** 20)} MiB. If that is a hard limit, the system kills the process now. ` +
+    `Raise the limit, or use a "hex:" key.`;
   log.warn('GWYH_CONFIG_PASSPHRASE_MEMORY', message);
   // The application's logger may buffer its lines until the start has ended.
   log.to(consoleLogger).warn('GWYH_CONFIG_PASSPHRASE_MEMORY', message);

@@ -4,7 +4,8 @@ import { resolve } from 'node:path';
 import { MAX_KEYS } from '../../engine/index.js';
 import { GwyhOptionsError, REDACTED } from '../base/errors.js';
 import { Log } from '../base/log.js';
-import { MIN_PASSPHRASE, rawBytes } from './cluster-keys.js';
+import { KEY_FIX, rawBytes } from './cluster-keys.js';
+import { findWeakness, isFilePath, MIN_PASSPHRASE } from './guessable-keys.js';
 import type { Environment } from './option-reader.js';
 import { KEYS_FILE_VARIABLE } from './option-table.js';
 import { Secret } from './secret.js';
@@ -16,7 +17,6 @@ import { findMistake, isUnset, parseJsonArray, unquote } from './spelling.js';
 const MAX_FILE_BYTES = 65_536;
 const RAW_PREFIX = /^(?:hex|base64):/;
 const EMBEDDED_RAW_KEY = /(?:hex|base64)\s*[:=]\s*[\w+/-]{40}/i;
-const FILE_PATH = /^(?:\.{0,2}\/|~\/|[A-Za-z]:\\|file:\/)[\w./\\ -]+$/;
 const RAW_FIX = 'use "hex:" with 64 hex digits or "base64:" with 32 bytes in base64, without quotes or other text.';
 const SILENT = new Log({ warn() {} }, []);
 
@@ -89,10 +89,10 @@ function readEntry(entry: unknown, source: string, logger: Log): string[] {
     if (keys.every(key => rawBytes(key) !== undefined)) return keys;
     throw new GwyhOptionsError(source, REDACTED, RAW_FIX);
   }
-  if (entry.length < MIN_PASSPHRASE) {
-    const cause = findMistake(entry) ?? 'is too short';
-    const fix = `Use a passphrase of at least ${MIN_PASSPHRASE} characters, or "hex:" with the output of "openssl rand -hex 32".`;
-    throw new GwyhOptionsError(source, REDACTED, `the key ${cause}. ${fix}`);
+  const weakness = findWeakness(entry);
+  if (weakness !== undefined) {
+    const fix = `${KEY_FIX} A passphrase needs at least ${MIN_PASSPHRASE} characters.`;
+    throw new GwyhOptionsError(source, REDACTED, `the key ${weakness}, so it can be guessed. ${fix}`);
   }
   const mistake = findPassphraseMistake(entry);
   if (mistake !== undefined) {
@@ -108,8 +108,6 @@ function readEntry(entry: unknown, source: string, logger: Log): string[] {
 function findPassphraseMistake(passphrase: string): string | undefined {
   if (/^(?:0x)?[0-9a-f]{64}$/i.test(passphrase)) return 'looks like a raw key without the "hex:" prefix';
   if (/^[\w+/-]{43}=$/.test(passphrase)) return 'looks like a raw key without the "base64:" prefix';
-  if (FILE_PATH.test(passphrase)) return `looks like a file path (${KEYS_FILE_VARIABLE} reads keys from a file)`;
-  if (/^(?:[a-z][\w+-]*:\/\/|arn:aws|vault:)/.test(passphrase)) return 'looks like an unresolved secret reference';
   const hasRawKey = EMBEDDED_RAW_KEY.test(passphrase) || RAW_PREFIX.test(passphrase.toLowerCase());
   return (
     findMistake(passphrase) ??
@@ -177,7 +175,7 @@ function unreadableFile(path: string, error: unknown): Error {
 
 function invalidFile(path: string, fix: string): Error {
   // The variable may hold the key itself by mistake.
-  return new GwyhOptionsError(KEYS_FILE_VARIABLE, FILE_PATH.test(path) ? path : REDACTED, fix);
+  return new GwyhOptionsError(KEYS_FILE_VARIABLE, isFilePath(path) ? path : REDACTED, fix);
 }
 
 /** Pipes and devices report no size, so the limit applies while reading. */

@@ -15,6 +15,7 @@ import { consoleLogger, type GwyhLogger } from '../base/logger.js';
 import { Log } from '../base/log.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { DEFAULT_PORT, parseBind, parsePeers } from './addresses.js';
+import { KEY_FIX } from './cluster-keys.js';
 import type { GwyhNodeOptionsInput } from './gwyh-node-options.js';
 import { keyFilePath, resolveKeys } from './key-sources.js';
 import {
@@ -38,6 +39,7 @@ import {
 import { boolean } from './scalars.js';
 import { Secret } from './secret.js';
 import { findMistake, isUnset, unquote } from './spelling.js';
+import { localSeedPort } from './test-worker.js';
 import { warnOfUnknownCodes } from './muted-warnings.js';
 
 /** Validated options, with environment variables and defaults applied. */
@@ -48,6 +50,8 @@ export interface NodeSettings extends ValuesOf<typeof NODE_OPTIONS> {
   /** Whether the node binds all interfaces of this machine by default, and so may choose the address family. */
   readonly isFamilyFlexible: boolean;
   readonly keys: Secret<readonly string[]> | undefined;
+  /** Whether the node must not start without keys. */
+  readonly needsKeys: boolean;
   /** The absolute path of the file that the keys came from. */
   readonly keyFile: string | undefined;
   readonly peers: readonly Seed[];
@@ -90,17 +94,20 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
   const peers = findValue('peers', options, environment);
   const scalars = readOptions(NODE_OPTIONS, options, environment);
   warnOfUnknownCodes(scalars.mutedWarnings, logger);
+  const network = withMethods('network', options.network ?? udpNetwork, NETWORK_METHODS);
+  const port = peers === undefined && network === udpNetwork ? localSeedPort(environment) : DEFAULT_PORT;
   return {
     ...scalars,
-    bind: resolveBind(bind, keys !== undefined),
+    bind: resolveBind(bind, keys !== undefined, port),
     isBindFlexible: bind === undefined,
     isFamilyFlexible:
       keys !== undefined &&
       options.network === undefined &&
       (bind === undefined || parseBind(bind.value, bind.source, '[::]').host === '::'),
     keys: keys && new Secret(keys),
+    needsKeys: environment.NODE_ENV === 'production' && network === udpNetwork,
     keyFile: keyFilePath(options.keys, environment),
-    peers: peers === undefined ? [{ host: '127.0.0.1', port: DEFAULT_PORT }] : parsePeers(peers.value, peers.source),
+    peers: peers === undefined ? [{ host: '127.0.0.1', port }] : parsePeers(peers.value, peers.source),
     isPeersDefault: peers === undefined,
     // Released versions keep the quotes of GWYH_ZONE. Removing them would move an upgraded node to another zone.
     zone: resolveName('zone', options.zone, environment.GWYH_ZONE?.trim(), logger),
@@ -110,8 +117,19 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
     observer: !isUnset(options.observer) && boolean(options.observer, 'observer'),
     logger,
     givenLogger,
-    network: withMethods('network', options.network ?? udpNetwork, NETWORK_METHODS),
+    network,
   };
+}
+
+/** Called when the node starts, so that a build step can create the application without the secret. */
+export function checkProductionKeys({ keys, needsKeys }: NodeSettings): void {
+  if (keys !== undefined || !needsKeys) return;
+  throw new GwyhOptionsError(
+    'keys',
+    REDACTED,
+    'NODE_ENV is "production", but no key is set. Without one, this instance cannot reach other machines or ' +
+      `containers, and trusts every local process. Set GWYH_KEYS or GWYH_KEYS_FILE. ${KEY_FIX}`,
+  );
 }
 
 /** A log that omits the `mutedWarnings` of these options. Where a node exists, use `logOf()`. */
@@ -124,9 +142,9 @@ export function maxDatagramBytes(settings: NodeSettings, socket: DatagramSocket 
   return settings.maxDatagramBytes ?? (socket?.offload?.isActive ? JUMBO_DATAGRAM_BYTES : NETWORK_DATAGRAM_BYTES);
 }
 
-function resolveBind(given: GivenValue | undefined, hasKeys: boolean): HostPort {
+function resolveBind(given: GivenValue | undefined, hasKeys: boolean, defaultPort: number): HostPort {
   const host = hasKeys ? '0.0.0.0' : '127.0.0.1';
-  if (given === undefined) return { host, port: DEFAULT_PORT };
+  if (given === undefined) return { host, port: defaultPort };
   const bind = parseBind(given.value, given.source, host);
   if (hasKeys || isLoopbackHost(bind.host)) return bind;
   const fix = 'a node without keys can only bind loopback. Set "keys" (GWYH_KEYS, GWYH_KEYS_FILE), or bind 127.0.0.1.';

@@ -26,7 +26,13 @@ export async function srvLookup(service: string, signal: AbortSignal): Promise<S
   const resolver = new Resolver();
   signal.addEventListener('abort', () => resolver.cancel());
   let failure: unknown;
-  for (const name of searchNames(await readFile('/etc/resolv.conf', 'utf8').catch(() => ''), service)) {
+  let unreadable: Error | undefined;
+  // A full name resolves without the file, which Windows does not have.
+  const resolvConf = await readFile('/etc/resolv.conf', 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') unreadable = explainUnreadable(error.code);
+    return '';
+  });
+  for (const name of searchNames(resolvConf, service)) {
     signal.throwIfAborted();
     try {
       const records = await resolver.resolveSrv(name).catch(emptyIfUnknown);
@@ -36,7 +42,14 @@ export async function srvLookup(service: string, signal: AbortSignal): Promise<S
       failure = error;
     }
   }
-  throw failure ?? new Error('no SRV record found');
+  throw unreadable ?? failure ?? new Error('no SRV record found');
+}
+
+function explainUnreadable(code: string | undefined): Error {
+  const fix = code === 'ERR_ACCESS_DENIED' ? 'Add --allow-fs-read=/etc/resolv.conf' : 'Check its permissions';
+  return new Error(
+    `reading the search domains from /etc/resolv.conf failed with ${code}. ${fix}, or use the full name`,
+  );
 }
 
 /** The addresses that a hosts(5) file lists for a name. */

@@ -53,7 +53,8 @@ it.each([
   ['empty', ''],
   ['64 hex digits', NEW.slice(0, 50)],
   ['larger than', '#'.repeat(70_000)],
-  ['cannot replace all keys', '<no value>'],
+  ['looks like a placeholder', '<no value>'],
+  ['cannot replace all keys', 'Error: permission denied'],
 ])('keeps the keys, warns once and recovers: %s', async (cause, content) => {
   const { path, update, poll, rotations, warnings, watcher } = watch();
   if (content === undefined) rmSync(path);

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { Log } from '../../../../lib/runtime/base/log.js';
 import { keyFilePath, parseKeys, reloadKeyFile, resolveKeys } from '../../../../lib/runtime/config/key-sources.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
+import { GwyhNode } from '../../../../lib/runtime/index.js';
 import { MemoryLogger } from '../../nest/memory-logger.js';
 
 const DIGITS = 'c7'.repeat(32);
@@ -46,11 +48,7 @@ describe('an odd passphrase keeps its meaning', () => {
     ['"hex:" prefix', DIGITS],
     ['"base64:" prefix', BASE64],
     ['lowercase', `Base64:${BASE64}`],
-    ['placeholder', '${SHOP_SECRET}'],
-    ['placeholder', '{{ .Values.key }}'],
-    ['placeholder', 'undefined'],
-    ['GWYH_KEYS_FILE', '/etc/shop/secret'],
-    ['reference', 'op://shop/key'],
+    ['placeholder', 'k7$(Qm)x2Lp9#vR4tZ8w'],
   ])('with a warning that mentions %s', (cause, text) => {
     expect(parseKeys([text], new Log(logger, []))).toEqual([text]);
     expect(fromVariables({ GWYH_KEYS: text })).toEqual([text]);
@@ -58,9 +56,56 @@ describe('an odd passphrase keeps its meaning', () => {
     expect(logger.lines.join()).not.toContain(text);
   });
 
-  it.each(['a passphrase\n', ` ${A}`, `HEX:${DIGITS}\n`])('including whitespace in an array: %j', text => {
+  it.each(['a long passphrase\n', ` ${A}`, `HEX:${DIGITS}\n`])('including whitespace in an array: %j', text => {
     expect(parseKeys([text], new Log(logger, []))).toEqual([text]);
     expect(logger.of('warn')).toEqual([expect.stringContaining('whitespace')]);
+  });
+});
+
+describe('a guessable key', () => {
+  it.each([
+    ['too short', 'k3f9x2m7q1w8z5v'],
+    ['placeholder', 'changeme'],
+    ['placeholder', 'your-secret-key-here'],
+    ['placeholder', 'CHANGE_ME_IN_PRODUCTION'],
+    ['placeholder', '${SHOP_CLUSTER_SECRET}'],
+    ['placeholder', 'shop-${CLUSTER_SECRET}'],
+    ['placeholder', '"$SHOP_CLUSTER_SECRET"'],
+    ['placeholder', '$(cat /run/secrets/keys)'],
+    ['placeholder', '{{ .Values.gossip.key }}'],
+    ['placeholder', '<output of keygen>'],
+    ['placeholder', '[object Promise]'],
+    ['file path', '/run/secrets/gwyh-keys'],
+    ['file path', '/data/shop/secret'],
+    ['file path', '/etc/Shop2/secret'],
+    ['file path', './config/cluster.key'],
+    ['file path', 'C:\\ProgramData\\shop\\keys'],
+    ['reference', 'op://shop/gossip/key'],
+    ['reference', 'vault:secret/gwyh#key'],
+    ['reference', 'projects/shop/secrets/gossip/versions/1'],
+  ])('is refused from every source, and not quoted: %s (%j)', async (cause, text) => {
+    const uses = [
+      () => new GwyhNode({ keys: [A, text] }),
+      () => new GwyhNode({ keys: [A] }).rotateKeys([text]),
+      () => fromVariables({ GWYH_KEYS: text }),
+      () => fromFile(text),
+    ];
+    for (const use of uses) {
+      const error = await (async () => use())().catch(inspect);
+      expect(error).toMatch(new RegExp(`${cause}.*can be guessed.*keygen`));
+      expect(error).not.toContain(text);
+    }
+  });
+
+  it.each(['base64', 'base64url', 'hex'])('is never found in random %s of 16 characters or more', encoding => {
+    for (let i = 0; i < 5_000; i++) {
+      const digest = createHash('sha256').update(String(i)).digest(encoding);
+      const text = digest.slice(0, 16 + (i % 17));
+      // A leading slash is what makes Base64 look like a path.
+      const keys = [text, `/${text.slice(1)}`].slice(0, encoding === 'base64' ? 2 : 1);
+      expect(parseKeys(keys, new Log(logger, []))).toEqual(keys);
+    }
+    expect(logger.lines).toEqual([]);
   });
 });
 
@@ -74,8 +119,8 @@ describe('a key file', () => {
   ])('may contain %s', (_, content) => expect(fromFile(content)).toEqual([A, B]));
 
   it('may contain passphrases', () => {
-    expect(fromFile('a passphrase\n')).toEqual(['a passphrase']);
-    expect(fromFile(`${A}\n"a passphrase"\n`)).toEqual([A, 'a passphrase']);
+    expect(fromFile('a long passphrase\n')).toEqual(['a long passphrase']);
+    expect(fromFile(`${A}\n"a long passphrase"\n`)).toEqual([A, 'a long passphrase']);
   });
 
   it.each([
@@ -114,8 +159,8 @@ it('a key file may be big-endian UTF-16, have 65,536 bytes, and be named in quot
 
 it('a reload reports a folder, and does not repeat the warnings of the start', async () => {
   await expect(reloadKeyFile(directory)).rejects.toThrow('EISDIR');
-  fromFile('undefined');
-  expect([await reloadKeyFile(join(directory, 'keys')), logger.lines.length]).toEqual([['undefined'], 1]);
+  fromFile(DIGITS);
+  expect([await reloadKeyFile(join(directory, 'keys')), logger.lines.length]).toEqual([[DIGITS], 1]);
 });
 
 it.each([
@@ -126,7 +171,7 @@ it.each([
   expect(() => parseKeys([entry], new Log(logger, []))).toThrow(cause);
 });
 
-it.each([`key=hex:${DIGITS}`, 'HEX:1234'])('the passphrase %j is taken for a misspelled raw key', entry => {
+it.each([`key=hex:${DIGITS}`, 'HEX:123456789abc'])('the passphrase %j is taken for a misspelled raw key', entry => {
   parseKeys([entry], new Log(logger, []));
   expect(logger.lines).toEqual([expect.stringContaining('does not start with lowercase')]);
 });

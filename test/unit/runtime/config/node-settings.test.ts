@@ -36,6 +36,7 @@ describe('without options', () => {
       keys: undefined,
       peers: [{ host: '127.0.0.1', port: 6969 }],
       isPeersDefault: true,
+      needsKeys: false,
       zone: 'default',
       cluster: 'default',
       strategy: 'nearest',
@@ -182,7 +183,7 @@ describe('keys', () => {
     ['too many', Array.from({ length: 9 }, () => KEY), 'keys', '1 to 8 keys'],
     ['a variable that is not set', [undefined], 'keys[0]', 'Is the environment variable set?'],
     ['no list', { KEY }, 'keys', 'a list of'],
-    ['a short passphrase', [KEY, 'short'], 'keys[1]', '8 characters'],
+    ['a short passphrase', [KEY, 'short'], 'keys[1]', '16 characters'],
     ['hex of another length', ['hex:00ff'], 'keys[0]', '64 hex digits'],
     ['hex of other characters', [`hex:${'zz'.repeat(32)}`], 'keys[0]', '64 hex digits'],
     ['base64 of another length', ['base64:AAAA'], 'keys[0]', '32 bytes in base64'],
@@ -204,7 +205,7 @@ describe('keys', () => {
   });
 
   it('are taken as passphrase, hex or base64', () => {
-    const keys = ['a passphrase', KEY, `base64:${Buffer.alloc(32, 5).toString('base64')}`];
+    const keys = ['a long passphrase', KEY, `base64:${Buffer.alloc(32, 5).toString('base64')}`];
     expect(resolve({ keys }).keys?.reveal()).toEqual(keys);
   });
 

@@ -9,7 +9,7 @@ const WARNING = expect.stringContaining('GWYH_CONFIG_PASSPHRASE_MEMORY');
 it.each([
   ['a passphrase in 256 MiB warns before it is derived', 'a small container', 2 ** 28, [WARNING]],
   ['a passphrase with enough memory draws no warning', 'a large container', 2 ** 36, []],
-  ['a passphrase without a limit draws no warning', 'a plain machine', 0, []],
+  ['a passphrase without a limit draws no warning', 'an ordinary machine', 0, []],
   ['a raw key in 256 MiB draws no warning', `hex:${'5a'.repeat(32)}`, 2 ** 28, []],
 ])('%s', async (_, key, limit, expected) => {
   onTestFinished(() => void vi.restoreAllMocks());

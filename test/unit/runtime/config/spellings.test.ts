@@ -54,7 +54,7 @@ describe('options and variables', () => {
   });
 
   it('bind a bare port on all interfaces when there are keys', () => {
-    expect(resolve({ bind: ':7', keys: 'a passphrase' }).bind).toEqual({ host: '0.0.0.0', port: 7 });
+    expect(resolve({ bind: ':7', keys: 'a long passphrase' }).bind).toEqual({ host: '0.0.0.0', port: 7 });
   });
 
   it('take the detection time from the options first', () => {
@@ -121,11 +121,15 @@ describe('unknown variables', () => {
 
 describe('keys as a JSON array', () => {
   it('may follow a comment line', () => {
-    expect(resolve({ keys: '# Keys\n["a passphrase"]' }).keys.reveal()).toEqual(['a passphrase']);
+    expect(resolve({ keys: '# Keys\n["a long passphrase"]' }).keys.reveal()).toEqual(['a long passphrase']);
   });
 
-  it.each(['["a passphrase",]', '["a passphrase"', "['a passphrase']", '// Keys\n["a passphrase"]'])(
-    'do not become a passphrase if the syntax is wrong: %j',
-    keys => expect(() => resolve({ keys })).toThrow('not a valid JSON array'),
+  it.each([
+    '["a long passphrase",]',
+    '["a long passphrase"',
+    "['a long passphrase']",
+    '// Keys\n["a long passphrase"]',
+  ])('do not become a passphrase if the syntax is wrong: %j', keys =>
+    expect(() => resolve({ keys })).toThrow('not a valid JSON array'),
   );
 });

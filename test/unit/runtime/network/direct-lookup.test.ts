@@ -60,6 +60,18 @@ describe('a lookup of SRV records', () => {
     expect(await outcomeOf(srvLookup, 'db')).toEqual(outcome);
   });
 
+  it.each([
+    ['ERR_ACCESS_DENIED', 'Add --allow-fs-read=/etc/resolv.conf'],
+    ['EACCES', '/etc/resolv.conf failed with EACCES'],
+    ['ENOENT', 'no SRV record found'],
+  ])('finds only full names if reading the search domains fails with %s', async (code, message) => {
+    const records = [{ name: 'a', port: 1 }];
+    mockSystem({ 'Srv db.a.test': records });
+    files.readFile.mockRejectedValue(Object.assign(new Error(code), { code }));
+    expect(await outcomeOf(srvLookup, 'db')).toContain(message);
+    expect(await outcomeOf(srvLookup, 'db.a.test')).toEqual(records);
+  });
+
   it('gives the usable targets by priority, name and port', async () => {
     const records = [
       ['a', 1, 9],

@@ -1,0 +1,56 @@
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { NestFactory } from '@nestjs/core';
+import { GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { MemoryLogger } from '../../unit/nest/memory-logger.js';
+
+const KEY = `hex:${'c7'.repeat(32)}`;
+
+afterEach(() => vi.unstubAllEnvs());
+
+function createNode(options = {}) {
+  const node = new GwyhNode({ logger: new MemoryLogger(), ...options });
+  onTestFinished(() => node.close());
+  return node;
+}
+
+describe('with NODE_ENV=production', () => {
+  const alone = { bind: '127.0.0.1:0', peers: [] };
+
+  it('an application without a key can be created, but does not start', async () => {
+    vi.stubEnv('NODE_ENV', 'production');
+    const root = { module: class App {}, imports: [GwyhModule.forRoot(alone)] };
+    const app = await NestFactory.create(root, { logger: false, abortOnError: false });
+    onTestFinished(() => app.close());
+    await expect(app.init()).rejects.toThrow(/no key is set.*GWYH_KEYS.*keygen/);
+  });
+
+  it('a node starts with a key, or on a virtual network', async () => {
+    vi.stubEnv('NODE_ENV', 'production');
+    const nodes = [
+      createNode({ ...alone, keys: [KEY] }),
+      new GwyhNode({ network: new VirtualNetwork(), logger: new MemoryLogger() }),
+    ];
+    for (const node of nodes) await node.start();
+    expect(nodes.map(node => node.isRunning)).toEqual([true, true]);
+  });
+});
+
+it('nodes with default settings meet only those of their own test worker', async () => {
+  const [shop, office] = ['shop', 'office'].map(name => `${name}-${process.pid}`);
+  const workers = [
+    { JEST_WORKER_ID: '1', npm_package_name: shop },
+    { JEST_WORKER_ID: '2', npm_package_name: shop },
+    { JEST_WORKER_ID: '1', npm_package_name: office },
+    { VITEST_WORKER_ID: '1', npm_package_name: shop },
+    { VITEST_WORKER_ID: '2', npm_package_name: shop },
+  ];
+  const pairs = workers.map(variables => {
+    for (const name of ['JEST_WORKER_ID', 'VITEST_WORKER_ID', 'npm_package_name']) vi.stubEnv(name, variables[name]);
+    return [createNode(), createNode()];
+  });
+  await Promise.all(pairs.map(async ([first, second]) => first.start().then(() => second.ready())));
+
+  expect(pairs.map(([, second]) => second.members().map(({ id }) => id))).toEqual(pairs.map(([first]) => [first.id]));
+  expect(pairs.map(([first]) => first.address.port)).not.toContain(6969);
+});
