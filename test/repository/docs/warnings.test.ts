@@ -22,8 +22,6 @@ it('no warning or error is logged without a code', () => {
     'runtime/base/logger.ts console.error(',
     'runtime/base/logger.ts console.error(',
     'runtime/base/logger.ts console.warn(',
-    'runtime/node-internals.ts logger.error(',
-    'runtime/node-internals.ts logger.warn(',
   ]);
 });
 

@@ -1,4 +1,4 @@
-/** Makes a node that has not started announce no interest, like one of release 0.3.0. Emitters then gossip every event. */
+/** Makes a node that has not started announce no interest, as if it were still starting. */
 export function announceNoInterest(node) {
   Object.defineProperty(node.parts.handlers.interest, 'current', { value: undefined });
 }

@@ -130,10 +130,6 @@ describe('an invalidation', () => {
         for (let i = 0; i < 60; i++) void node.broadcast(Buffer.alloc(100_000));
       },
     ],
-    [
-      'refuses requests meanwhile, as up to release 0.5.0',
-      node => node.parts.handlers.byFullName.forEach(each => (each.answersWhileLeaving = false)),
-    ],
   ])('is confirmed while a member closes and %s', async (_, prepare) => {
     const { a, b, network, instances } = await start();
     await fill(b);

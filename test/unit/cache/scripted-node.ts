@@ -15,7 +15,6 @@ export function scriptNode(fields = {}) {
   const handlers = {};
   const logger = { log: line => logs.push(line), warn: (code, line) => warnings.push(`${code} ${line}`) };
   const internals = {
-    kind: 'node',
     diagnostics: { publish: message => published.push(message) },
     joinState: { isAlone: false, onChange: on('join'), expectJoin() {} },
     onLeave: on('leave'),

@@ -1,13 +1,16 @@
+import { INTERNALS } from '../../../lib/runtime/lifecycle/internals.js';
 import { ACCEPTED } from '../../../lib/runtime/messaging/pump/broadcast-queue.js';
 import { BroadcastEvent } from '../../../lib/engine/context/engine-event.js';
 import type { BroadcastOptions, GwyhNode } from '../../../lib/runtime/index.js';
 import { decodeEvent, encodeEvent, type EventMetadata, type GossipEvent } from '../../../lib/nest/codec/event-codec.js';
 import type { GwyhEvents } from '../../../lib/nest/monitoring/gwyh.events.js';
+import { createStandIn } from '../../support/nodes/stand-in.js';
 
 type Listener = (...args: never[]) => void;
 
 /** A node without a network: keeps what is broadcast and delivers what the test says. */
 export class FakeNode {
+  readonly [INTERNALS] = createStandIn(this);
   readonly id = 'f'.repeat(32);
   readonly zone = 'here';
   maxMessageBytes = 1_048_576;

@@ -2,17 +2,12 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { ALL } from '../../../../lib/cache/base/invalidation.js';
 import { Confirmation } from '../../../../lib/cache/bus/confirmation.js';
 import { Departures } from '../../../../lib/cache/bus/departures.js';
-import {
-  GwyhBusyError,
-  GwyhNoHandlerError,
-  GwyhNotReadyError,
-  GwyhUnsupportedError,
-} from '../../../../lib/runtime/index.js';
+import { GwyhNoHandlerError, GwyhNotReadyError } from '../../../../lib/runtime/index.js';
 import { follow, scriptNode } from '../scripted-node.js';
 
-let node, clock, internals, raise, confirmation, answers;
+let node, clock, internals, confirmation, answers;
 beforeEach(() => {
-  ({ node, clock, internals, raise } = scriptNode({ requestAll: vi.fn<(...args) => unknown>(requestAll) }));
+  ({ node, clock, internals } = scriptNode({ requestAll: vi.fn<(...args) => unknown>(requestAll) }));
   confirmation = new Confirmation(node, new Departures(node), () => undefined);
 });
 
@@ -33,12 +28,11 @@ async function confirm(list, timeoutMs = 10_000) {
 }
 
 describe('a confirmation', () => {
-  it('takes a member without a cache, of an old release, or that has ended, as confirmed', async () => {
+  it('takes a member without a cache, or that has ended, as confirmed', async () => {
     internals.hasEnded = id => id === 'd';
     const state = await confirm({
       a: undefined,
       b: new GwyhNoHandlerError('x'),
-      c: new GwyhUnsupportedError('x'),
       d: new Error(),
     });
     expect(state).toEqual({ isDone: true });
@@ -76,21 +70,6 @@ describe('a confirmation', () => {
   it('fails with the error of the node', async () => {
     node.requestAll.mockRejectedValue(new Error('closed'));
     expect((await confirm({})).error.message).toBe('closed');
-  });
-
-  it.each([
-    ['both leave', 10_000, 525, undefined, () => ['a', 'b'].forEach(id => raise('leave', id))],
-    ['one leaves', 10_000, 2_000, 1, () => raise('leave', 'a')],
-    ['the timeout is shorter', 1_010, 1_010, 2, () => undefined],
-    ['this node closes', 10_000, 525, 2, () => (node.isClosed = true)],
-  ])('waits for two busy members: if %s, with a timeout of %i ms, for %i ms', async (_, timeoutMs, ms, count, act) => {
-    const state = await confirm({ a: new GwyhBusyError('x'), b: new GwyhBusyError('x') }, timeoutMs);
-    await clock.run(510);
-    act();
-    await clock.run(ms - 511);
-    expect(state.isDone).toBe(false);
-    await clock.run(1);
-    expect([state.isDone, state.error?.unconfirmed.length]).toEqual([true, count]);
   });
 });
 

@@ -50,9 +50,9 @@ describe('an invalidation', () => {
   it('reaches each cache of its type once, and is counted unless it is an alias or a request', async () => {
     const [[, second], [, store]] = [connect(), connect({}, 'keyv')];
     await client.invalidate(ALL);
-    await client.bus.broadcast('cache', { ...ALL, isAlias: true });
     receive(ALL);
-    receive({ ...ALL, isAlias: true });
+    const aliasFlags = 0b101;
+    channel.listener(Uint8Array.of(...encode('cache', ALL), aliasFlags), { origin: { id: 'a' } });
     handlers.invalidate({ payload: encode('cache', ALL), from: { id: 'b' }, end() {} });
     expect([cache, second, store].map(each => each.apply.mock.calls.map(([, from]) => from))).toEqual([
       [undefined, 'a', 'b'],

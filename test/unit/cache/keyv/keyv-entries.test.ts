@@ -124,12 +124,8 @@ it('a bypassed store serves and stores nothing, but still invalidates', async ()
   expect(broadcast).toHaveBeenCalledTimes(2);
 });
 
-it('only a store that has had no namespace before uses the ids without one', () => {
-  const uses = () => ['1:a', '0:', '1:b'].map(path => entries.uses(path));
-  expect([uses(), [(entries.wasUnnamed = true), uses()][1]]).toEqual([
-    [true, false, false],
-    [true, true, false],
-  ]);
+it('a store uses only the ids of its own namespace', () => {
+  expect(['1:a', '0:', '1:b'].map(path => entries.uses(path))).toEqual([true, false, false]);
 });
 
 it('values from direct use are serialized with their expiry, unless they are already, have no JSON, or grow too large', async () => {

@@ -89,7 +89,7 @@ it('warns for each pattern, up to a limit, and not for intact data', () => {
   expect(warnings.at(-1)).toMatch(/"user.99".*Further patterns/);
 });
 
-it('shows an older caller only the enumerable properties of an Error in a reply', () => {
+it('keeps only the enumerable properties of an Error in the data of a reply', () => {
   const { encoder } = setUp();
   const value = { error: Object.assign(new Error('secret', { cause: 'secret' }), { code: 1 }) };
   expect(decodeEvent(encoder.encodeReply('p', value, MAX_BYTES)).data).toStrictEqual({ error: { code: 1 } });

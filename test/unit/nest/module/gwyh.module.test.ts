@@ -9,7 +9,7 @@ import {
   UseGuards,
 } from '@nestjs/common';
 import { APP_GUARD, NestFactory } from '@nestjs/core';
-import { EventPattern, MessagePattern, type MicroserviceOptions, Payload } from '@nestjs/microservices';
+import { EventPattern, type MicroserviceOptions, Payload } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -168,30 +168,6 @@ const compileProbe = (node: FakeNode) =>
     .overrideProvider(GwyhNode)
     .useValue(node)
     .compile();
-
-it('serves request handlers on a mock node that has only published methods', async () => {
-  @Controller()
-  class MathController {
-    @MessagePattern('square')
-    square(@Payload() n: number) {
-      return n * n;
-    }
-  }
-  const node = Object.assign(new FakeNode(), {
-    serve: vi.fn<GwyhNode['serve']>(() => () => undefined),
-    drain: async () => undefined,
-  });
-  const app = await Test.createTestingModule({
-    imports: [GwyhModule.forRoot({ requests: true })],
-    controllers: [MathController],
-  })
-    .overrideProvider(GwyhNode)
-    .useValue(node)
-    .compile();
-  await app.init();
-  await app.close();
-  expect(node.serve).toHaveBeenCalledExactlyOnceWith('square', expect.any(Function), expect.anything());
-});
 
 describe('an application that only emits', () => {
   it.each(bootstraps)('joins the cluster as %s', async (_, start) => {

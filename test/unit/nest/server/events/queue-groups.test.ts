@@ -85,7 +85,7 @@ describe('queue groups', () => {
     ).toEqual([0, 1].map(from => ['a.b', { tenant: 'acme' }, apps[from].get(GwyhNode).id, 1 - from]));
   });
 
-  it('run an event of an older release on every member', async () => {
+  it('run an event that was broadcast as bytes on every member', async () => {
     const { cluster, apps, dataOf } = await start(2, [['h', 'a', { queue: 'g' }]]);
     await apps[0].get(GwyhNode).broadcast(encodeEvent('a', 1));
     await cluster.settle();
