@@ -39,6 +39,12 @@ export function runInCleanContext(callback: Callback, a?: unknown, b?: unknown):
   }
 }
 
+/** Returns a function that calls `callback` in the present AsyncLocalStorage context, wherever it is called from. */
+export function keepContext<Value>(callback: (value: Value) => void): (value: Value) => void {
+  const resource = new Resource('gwyh');
+  return value => resource.runInAsyncScope(callback, undefined, value);
+}
+
 function runInUnused(callback: Callback, a: unknown, b: unknown): unknown {
   const resource = unused;
   try {

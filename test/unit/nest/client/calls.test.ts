@@ -1,11 +1,12 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { Module } from '@nestjs/common';
 import { ClientProxy } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
-import { firstValueFrom, lastValueFrom, NEVER } from 'rxjs';
+import { firstValueFrom, lastValueFrom, map, materialize, NEVER, of, toArray } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { GwyhClientProxy, GwyhModule, GwyhRecordBuilder } from '../../../../lib/index.js';
 import { NodeCluster } from '../../../support/nodes/node-cluster.js';
-import { startPair } from '../servers.js';
+import { startPair, throwing } from '../servers.js';
 
 const HAS_DISPATCH_HOOK = 'setOnDispatchHook' in ClientProxy.prototype;
 
@@ -125,4 +126,29 @@ describe('registered clients', () => {
     expect(() => GwyhModule.registerClients({ name: 'client' })).toThrow('use [{ name, service }]');
     await expect(serviceOf({ useClass: class {} })).rejects.toThrow('needs a method createClientOptions()');
   });
+});
+
+it.each([
+  ['send()', client => client.send('prices'), ['N', 'N', 'C']],
+  ['a send() that fails', client => client.send('broken'), ['E']],
+  ['a send() that times out', client => client.send('silent', 1, { timeoutMs: 100 }), ['E']],
+  ['sendAll()', client => client.sendAll('prices'), ['N', 'C']],
+  ["a service client's send()", client => client.forService('shop').send('prices'), ['N', 'N', 'C']],
+])('%s notifies each subscriber in its own async context', async (_, call, kinds) => {
+  const { cluster, client } = await startPair(server => {
+    server.addHandler('prices', () => of(1, 2));
+    server.addHandler('broken', throwing(new Error('down')));
+    server.addHandler('silent', () => NEVER);
+  });
+  const tenants = new AsyncLocalStorage();
+  const seen = call(client).pipe(
+    materialize(),
+    map(({ kind }) => `${kind} ${tenants.getStore()}`),
+    toArray(),
+  );
+  const results = ['a', 'b'].map(tenant => tenants.run(tenant, () => lastValueFrom(seen)));
+  expect(await cluster.outcome(Promise.all(results))).toEqual(
+    ['a', 'b'].map(tenant => kinds.map(kind => `${kind} ${tenant}`)),
+  );
+  tenants.disable();
 });
