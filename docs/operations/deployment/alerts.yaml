@@ -36,7 +36,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} could not send events.'
       - alert: GwyhEventsUnhandled
-        # Instances up to release 0.5.0 do not tell the pattern.
+        # Uses the instance's total if no series names the pattern.
         expr: |
           increase(gwyh_pattern_unhandled_total[10m]) > 0
           or on (job, instance, gwyh_cluster) increase(gwyh_events_unhandled_total[10m]) > 0

@@ -37,7 +37,7 @@ function shopLine(version: string, ...cpuUs: number[]): string {
 }
 
 /** One run of the faults, made in this environment. */
-function runIn({ library = 'nestjs-gwyh 0.6.0', commit = 'abc1234', isQuick = false } = {}): string {
+function runIn({ library = 'nestjs-gwyh 1.0.0', commit = 'abc1234', isQuick = false } = {}): string {
   return JSON.stringify({ ...JSON.parse(faultsLine(1)), environment: { library, commit }, isQuick });
 }
 
@@ -120,8 +120,8 @@ describe('the performance pages', () => {
   });
 
   it('reject a table that mixes releases', () => {
-    const faults = [runIn(), runIn({ library: 'nestjs-gwyh 0.7.0' })];
-    expect(() => renderRuns({ faults })).toThrow('replica" would mix nestjs-gwyh 0.6.0 and nestjs-gwyh 0.7.0');
+    const faults = [runIn(), runIn({ library: 'nestjs-gwyh 1.1.0' })];
+    expect(() => renderRuns({ faults })).toThrow('replica" would mix nestjs-gwyh 1.0.0 and nestjs-gwyh 1.1.0');
   });
 
   it('reject a file with other output than runs', () => {
