@@ -1,12 +1,13 @@
 # Shared by .ci/release and .ci/search: the checks whose input is drawn from a number.
 
-# Some clusters of the property tests have members of release 0.3.0 or 0.10.0. They get a copy, because other steps empty dist/compat/apps.
-install_old_releases() {
+# Some clusters of the property tests have members of the last release. They get a copy, because other steps empty dist/compat/apps.
+install_old_release() {
   node --input-type module --eval \
-    "import { installVersions } from './test/system/compat/installations.mjs'; await installVersions(['0.3.0', '0.10.0']);"
-  cp --recursive --no-target-directory dist/compat/apps/0.3.0 dist/old-release
-  cp --recursive --no-target-directory dist/compat/apps/0.10.0 dist/old-cache-release
-  export OLD_CACHE_RELEASE="$PWD/dist/old-cache-release/node_modules/nestjs-gwyh/dist/lib"
+    "import { cpSync } from 'node:fs';
+     import { appDirectory, installVersions, RELEASE } from './test/system/compat/installations.mjs';
+     await installVersions([RELEASE]);
+     cpSync(appDirectory(RELEASE), 'dist/old-release', { recursive: true });"
+  export OLD_CACHE_RELEASE="$PWD/dist/old-release/node_modules/nestjs-gwyh/dist/lib"
 }
 
 # `check <kind> <first> <last>` runs one kind for a range of numbers, behind the command prefix in $drawn_prefix.
@@ -20,7 +21,7 @@ check() {
     seeds) "${vitest[@]}" simulation "${properties[@]}" ;;
     overtaking) "${vitest[@]}" simulation "$overtaking" ;;
     programs) "${vitest[@]}" release/simulation cache/programs ;;
-    scenarios) "${drawn_prefix[@]}" npm run --silent simulate -- compare --generate $(($3 - $2 + 1)) --seed "$2" --releases 2 ;;
+    scenarios) "${drawn_prefix[@]}" npm run --silent simulate -- compare --generate $(($3 - $2 + 1)) --seed "$2" ;;
     *) echo "There is no kind \"$1\". Choose from: seeds overtaking programs scenarios" >&2 && return 2 ;;
   esac
 }

@@ -15,7 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The comparisons build earlier releases.
+          # The comparisons build the last release.
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:

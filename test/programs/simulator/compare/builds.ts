@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { UsageError } from '../../../support/processes/program.js';
-import { RELEASE_COMMITS } from './releases.js';
+import { RELEASE, RELEASE_COMMIT } from './releases.js';
 
 /** Inside the checkout, so that every build finds its dependencies in node_modules. */
 const BUILDS = resolve('dist/compare');
@@ -14,7 +14,7 @@ function git(args: string[], env = process.env): string {
 /** The folder for the build and figures of a release, a commit or the working tree. Equal sources share one. */
 export function buildOf(commit: string | undefined): string {
   mkdirSync(BUILDS, { recursive: true });
-  const tree = commit === undefined ? workingTree() : treeOf(RELEASE_COMMITS.get(commit) ?? commit);
+  const tree = commit === undefined ? workingTree() : treeOf(commit === RELEASE ? RELEASE_COMMIT : commit);
   const folder = join(BUILDS, tree);
   if (existsSync(folder)) return folder;
 
@@ -33,13 +33,9 @@ export function buildOf(commit: string | undefined): string {
 
 function treeOf(commit: string): string {
   try {
-    // Queue groups came with 0.3.0.
-    git(['rev-parse', '--verify', `${commit}:docs/guides/queue-groups.md`]);
     return git(['rev-parse', '--verify', `${commit}:lib`]);
   } catch {
-    throw new UsageError(
-      `Cannot compare "${commit}". Name a release or a commit of this clone, from release 0.3.0 on.`,
-    );
+    throw new UsageError(`Cannot compare "${commit}". Name the last release or a commit of this clone.`);
   }
 }
 

@@ -89,22 +89,22 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'service-order': {
-    reason: 'The plain events for a service overtake its jobs, as in 0.6.0.',
+    reason: 'The plain events for a service overtake its jobs.',
     plan: {
       ...BASE,
       calls: { ...CALLS, kinds: ['plain', 'group'], sizes: [200, 30_000], count: 40, batch: 10, confirms: true },
     },
   },
   'early-leave': {
-    reason: 'The node leaves after its grace period, and a slow shutdown hook loses its events, as in 0.9.0.',
+    reason: 'The node leaves after its grace period, and a slow shutdown hook loses its events.',
     plan: { ...BASE, deploy: { ...DEPLOY, lateWorkMs: 20_000 } },
   },
   'late-hand-over': {
-    reason: 'An emitter that stores dead letters holds its jobs for 20 s, and a kill loses them, as in 0.9.0.',
+    reason: 'An emitter that stores dead letters holds its jobs for 20 s, and a kill loses them.',
     plan: { ...KEYED_BACKLOG, deploy: { ...DEPLOY, killAfterMs: 8_000, deadLettersAt: ['emitter'] } },
   },
   'given-up-jobs': {
-    reason: 'A closing emitter gives up jobs that its workers could run, as in 0.7.0.',
+    reason: 'A closing emitter gives up jobs that its workers could run.',
     plan: {
       ...KEYED_BACKLOG,
       handlers: { ...HANDLERS, jobMs: 5_000 },
@@ -112,7 +112,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'rate-probe': {
-    reason: 'A sender takes random loss for congestion, and delays events by seconds, as in 0.9.0.',
+    reason: 'A sender takes random loss for congestion, and delays events by seconds.',
     plan: {
       ...BASE,
       cluster: { ...CLUSTER, listeners: 1, zones: 2 },
@@ -121,7 +121,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'slow-listener': {
-    reason: 'A listener behind a slow link makes a healthy one raise "missed", as in 0.9.0.',
+    reason: 'A listener behind a slow link makes a healthy one raise "missed".',
     plan: {
       ...BASE,
       network: { ...NETWORK, localMs: 10 },
@@ -131,7 +131,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'sampled-dns': {
-    reason: 'DNS that answers with a sample ends "partitionTtlMs" during a partition, as in 0.9.0.',
+    reason: 'DNS that answers with a sample ends "partitionTtlMs" during a partition.',
     plan: {
       ...CACHE_BASE,
       cluster: { ...CLUSTER, listeners: 5, isDnsSampled: true },
@@ -141,7 +141,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'killed-writer': {
-    reason: 'A writer that is killed before it invalidates leaves its row stale until the TTL, as in 0.13.0.',
+    reason: 'A writer that is killed before it invalidates leaves its row stale until the TTL.',
     plan: {
       ...CACHE_BASE,
       cluster: { ...CLUSTER, listeners: 3, isOneService: true },
@@ -150,7 +150,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'failed-recheck': {
-    reason: 'A recheck ignores "staleMs" while the database is down, as in 0.9.0.',
+    reason: 'A recheck ignores "staleMs" while the database is down.',
     plan: {
       ...CACHE_BASE,
       calls: { ...CACHE_BASE.calls, durationMs: 20_000 },
@@ -164,7 +164,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'hidden-mistake': {
-    reason: '"verify" misses a stale list that other writes invalidate, as in 0.9.0.',
+    reason: '"verify" misses a stale list that other writes invalidate.',
     plan: { ...CACHE_BASE, cache: { ...CACHE, options: { verify: 1 }, hasMistake: true } },
   },
   'brief-shortage': {
@@ -194,7 +194,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'long-turns': {
-    reason: 'Writers hold back an awaited invalidation from a replica with long turns, as in 0.12.0.',
+    reason: 'Writers hold back an awaited invalidation from a replica with long turns.',
     plan: {
       ...CACHE_BASE,
       cluster: { ...CLUSTER, emitters: 3, listeners: 1 },
@@ -204,7 +204,7 @@ export const KEPT_PLANS: Readonly<Record<string, KeptPlan>> = {
     },
   },
   'killed-emitter': {
-    reason: 'A starved emitter is killed before it has told a new listener of its events, as in 0.12.0.',
+    reason: 'A starved emitter is killed before it has told a new listener of its events.',
     plan: {
       ...BASE,
       cluster: { ...CLUSTER, emitters: 2, isOneService: true },

@@ -8,7 +8,7 @@ import { compareGenerated, planText } from './generate.js';
 import { KEPT_PLANS } from './kept-plans.js';
 import { KNOWN_FAULTS } from './known-faults.js';
 import { drawScenario, keptScenario, type PlannedScenario } from './planned-scenarios.js';
-import { lastReleases } from './releases.js';
+import { RELEASE } from './releases.js';
 import { Runner } from './runner.js';
 import { readSavedFigures, SAVED_FIGURES, saveFigures } from './saved-figures.js';
 import { SCENARIOS } from './scenarios/index.js';
@@ -35,12 +35,11 @@ Generated scenarios:
 
   --kept                 run the kept scenarios, with or without --generate; --only selects among them
   --seed <n>             the number of the first scenario (1)
-  --releases <n>         compare with the last n releases, if no commit is named (1)
   --candidate <commit>   judge this commit instead of the working tree
   --list                 print the scenarios without running them
   --warnings             print what each side logged on the first seed of a finding
 
-A release such as 0.9.0 can stand for a commit.
+The last release, ${RELEASE}, can stand for a commit.
 Builds and results are kept in dist/compare, so a repeated run takes no time.
 `;
 
@@ -48,7 +47,6 @@ const OPTIONS = {
   only: { type: 'string', multiple: true },
   generate: { type: 'string' },
   kept: { type: 'boolean' },
-  releases: { type: 'string' },
   candidate: { type: 'string' },
   list: { type: 'boolean' },
   update: { type: 'boolean' },
@@ -82,12 +80,6 @@ function measuredBy(runner: Runner): Source {
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
 
-function selectBaselines(commits: string[], { releases }: Values): string[] {
-  if (commits.length === 0) return lastReleases(positive('releases', releases ?? '1'));
-  if (releases !== undefined) throw new UsageError('Name commits or pass --releases, but not both.');
-  return commits;
-}
-
 function selectPlanned(values: Values): PlannedScenario[] {
   if (values.only && !values.kept)
     throw new UsageError('--only selects rows or kept scenarios. Omit it, or add --kept.');
@@ -105,7 +97,7 @@ async function generate(commits: string[], values: Values): Promise<number> {
     for (const scenario of scenarios) process.stdout.write(`Scenario ${scenario.name}\n${planText(scenario)}\n`);
     return 0;
   }
-  const releases = selectBaselines(commits, values);
+  const releases = commits.length > 0 ? commits : [RELEASE];
   const { candidate, warnings: printsWarnings = false } = values;
   return (await compareGenerated({ scenarios, releases, candidate, printsWarnings })) ? 0 : 1;
 }
@@ -121,9 +113,8 @@ await runProgram(async () => {
     process.stdout.write(values.help ? HELP : `${names.join('\n')}\n`);
     return 0;
   }
-  const misplaced = ['candidate', 'releases'].find(option => option in values);
-  if (misplaced !== undefined)
-    throw new UsageError(`--${misplaced} needs --generate or --kept. For rows, name the commits.`);
+  if (values.candidate !== undefined)
+    throw new UsageError('--candidate needs --generate or --kept. For rows, name the commits.');
   const [oldCommit, newCommit, ...rest] = values.update ? [undefined, ...positionals] : positionals;
   if (rest.length > 0) throw new UsageError('Name at most two commits, or one with --update.');
   const seeds = Array.from(

@@ -2,9 +2,5 @@ import { readFileSync } from 'node:fs';
 
 const RELEASES = 'test/system/compat/releases.json';
 
-/** Each release's commit, oldest first. */
-export const RELEASE_COMMITS = new Map<string, string>(Object.entries(JSON.parse(readFileSync(RELEASES, 'utf8'))));
-
-export function lastReleases(count: number): string[] {
-  return [...RELEASE_COMMITS.keys()].slice(-count);
-}
+/** The last release, which is the only one that shares a cluster with the working tree. */
+export const [RELEASE, RELEASE_COMMIT] = Object.entries<string>(JSON.parse(readFileSync(RELEASES, 'utf8')))[0]!;

@@ -3,7 +3,7 @@ import { examine, findingTable } from '../compare/findings.js';
 import { Dice } from '../compare/generated/dice.js';
 import { drawPlan } from '../compare/generated/draw-plan.js';
 import { hasHealthyNetwork } from '../compare/generated/plan.js';
-import { lastReleases } from '../compare/releases.js';
+import { RELEASE } from '../compare/releases.js';
 import { averageOf } from '../compare/verdict.js';
 
 const PLANS = Array.from({ length: 200 }, (_, i) => drawPlan(i + 1));
@@ -32,8 +32,8 @@ describe('drawPlan()', () => {
     expect(PLANS.filter(hasHealthyNetwork).length).toBeGreaterThanOrEqual(PLANS.length / 2);
   });
 
-  it('mixes in each of the last two releases', () => {
-    expect(new Set(PLANS.flatMap(({ mix }) => mix?.release ?? []))).toEqual(new Set(lastReleases(2)));
+  it('mixes in the last release', () => {
+    expect(new Set(PLANS.flatMap(({ mix }) => mix?.release ?? []))).toEqual(new Set([RELEASE]));
   });
 
   it.each([

@@ -1,5 +1,5 @@
 import type { Kind } from '../../nodes/workload.js';
-import { lastReleases } from '../releases.js';
+import { RELEASE } from '../releases.js';
 import { Dice } from './dice.js';
 import {
   type CachePlan,
@@ -45,7 +45,7 @@ const AFTER_KILL_MS = 100_000;
 /** The CPU time of one instance's handlers in all. It exceeds the promised 15 s, but not the timeout of a request. */
 const MAX_COMPUTE_MS = 25_000;
 
-/** The number and the list of releases decide the plan. Even numbers get a healthy network. */
+/** The number decides the plan. Even numbers get a healthy network. */
 export function drawPlan(number: number): Plan {
   const plan = withDisturbances(new Dice(SECOND_SEED + number).fork(), drawBasePlan(number));
   const busyPlan = withBusyHandlers(new Dice(THIRD_SEED + number).fork(), plan);
@@ -359,7 +359,9 @@ function drawCache(dice: Dice, calls: CallsPlan): CachePlan {
 }
 
 function drawMix(dice: Dice): MixPlan {
-  return { release: dice.pick(lastReleases(2)), instances: dice.pick(['emitter', 'listener', 'every-other']) };
+  // This roll is unused. Without it, the numbers in .ci/found would give other plans.
+  dice.unit();
+  return { release: RELEASE, instances: dice.pick(['emitter', 'listener', 'every-other']) };
 }
 
 function drawLateJoin(dice: Dice, { durationMs }: CallsPlan): LateJoinPlan {

@@ -25,7 +25,7 @@ const LISTENERS = 3;
 const INSTANCES_PER_ZONE = 6;
 const DELIVERIES_PER_SECOND = 180;
 
-/** What one delivery puts on a link with room to spare, measured on release 0.4.0. Each row's capacity follows from it. */
+/** What one delivery puts on a link with room to spare, without copies or relays. Each row's capacity follows from it. */
 const WIRE_BYTES: Record<Kind, number> = { plain: 580, group: 670, request: 700, cache: 135 };
 
 /** The listeners start first and so are in the first zone, and the emitters are in the second. */

@@ -27,8 +27,7 @@ export async function deployDuringSlowJobs({ cluster, scenario, workload }: Tria
 
   for (let i = 0; i < scenario.events; i++) {
     const record = new GwyhRecordBuilder({ id: workload.deliveries.expect([ANY]) });
-    // Early releases have no keys.
-    record.setKey?.(i % KEYS);
+    record.setKey(i % KEYS);
     shop.get(GwyhClientProxy).emit(PATTERN, record.build());
   }
   await cluster.sleep(200);
@@ -38,8 +37,7 @@ export async function deployDuringSlowJobs({ cluster, scenario, workload }: Tria
 
 /** A Nest application, because only the module takes dead letters. */
 function startShop(cluster: Cluster, onDeadLetter: (id: number) => void): Promise<INestApplicationContext> {
-  // Early releases have no dead letters.
-  const { GwyhModule, OnGwyhUndelivered = () => () => undefined } = cluster.library;
+  const { GwyhModule, OnGwyhUndelivered } = cluster.library;
 
   class DeadLetters {
     @OnGwyhUndelivered()
