@@ -5,14 +5,12 @@ import { promisify } from 'node:util';
 import compiler from '@typescript/native';
 import ts from 'typescript';
 
-/** The commit of each release, oldest first. */
-export const RELEASES = JSON.parse(readFileSync(join(import.meta.dirname, 'releases.json')));
+/** The last release, which is the only one that shares a cluster with the working tree. */
+export const [[RELEASE, COMMIT]] = Object.entries(JSON.parse(readFileSync(join(import.meta.dirname, 'releases.json'))));
 
 /** The version name of the working tree. */
 export const CURRENT = 'current';
-export const VERSIONS = [...Object.keys(RELEASES), CURRENT];
-
-export const isAtLeast = (version, release) => VERSIONS.indexOf(version) >= VERSIONS.indexOf(release);
+export const VERSIONS = [RELEASE, CURRENT];
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -63,15 +61,14 @@ export function compile(project, ...flags) {
   return run(process.execPath, [join(ROOT, 'node_modules/@typescript/native/bin/tsc'), '-p', project, ...flags]);
 }
 
-/** Extracts paths of a release from git history into an empty directory. */
-export async function extractRelease(release, directory, paths) {
-  const commit = RELEASES[release];
-  await run('git', ['cat-file', '-e', commit]).catch(() => {
-    throw new Error(`Commit ${commit} is not in the git history. Use a full clone, or run "git fetch --unshallow".`);
+/** Extracts paths of the release from git history into an empty directory. */
+export async function extractRelease(directory, paths) {
+  await run('git', ['cat-file', '-e', COMMIT]).catch(() => {
+    throw new Error(`Commit ${COMMIT} is not in the git history. Use a full clone, or run "git fetch --unshallow".`);
   });
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  await run('git', ['archive', '-o', join(directory, 'release.tar'), commit, ...paths]);
+  await run('git', ['archive', '-o', join(directory, 'release.tar'), COMMIT, ...paths]);
   await run('tar', ['-xf', 'release.tar'], { cwd: directory });
 }
 
@@ -80,7 +77,7 @@ export async function installVersions(versions) {
   rmSync(join(WORK, 'apps'), { recursive: true, force: true });
   await Promise.all(
     versions.map(async version => {
-      const source = await (version === CURRENT ? buildWorkingTree() : buildRelease(version));
+      const source = await (version === CURRENT ? buildWorkingTree() : buildRelease());
       cpSync(join(import.meta.dirname, 'app'), appDirectory(version), { recursive: true });
       // Without its own manifest, the application would resolve `nestjs-gwyh` to the checkout by self-reference.
       writeFileSync(join(appDirectory(version), 'package.json'), JSON.stringify({ type: 'module' }));
@@ -98,11 +95,11 @@ async function buildWorkingTree() {
 }
 
 /** A release never changes, so later runs reuse its build. */
-async function buildRelease(release) {
-  const directory = join(WORK, 'builds', `${RELEASES[release]}-typescript-${compiler.version}`);
+async function buildRelease() {
+  const directory = join(WORK, 'builds', `${COMMIT}-typescript-${compiler.version}`);
   if (existsSync(directory)) return directory;
   const partial = `${directory}.partial`;
-  await extractRelease(release, partial, ['lib', 'package.json', 'tsconfig.json']);
+  await extractRelease(partial, ['lib', 'package.json', 'tsconfig.json']);
   await compile(join(partial, 'lib'), '--noCheck');
   renameSync(partial, directory);
   return directory;

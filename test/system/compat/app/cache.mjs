@@ -1,14 +1,23 @@
-// The cache commands of instance.mjs. Needs release 0.2.0 or later.
+// The cache commands of instance.mjs.
+import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Keyv } from 'keyv';
+import { GwyhNode } from 'nestjs-gwyh';
 import { GwyhCache, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
 
 const inCache = (view, key, tags) => ({ fill: () => view.wrap(key, () => 1, { tags }), has: () => view.has(key) });
 
-export function createCaches(node, cacheOptions) {
+export const cacheModule = CacheModule.registerAsync({
+  inject: [GwyhNode],
+  useFactory: node => ({ stores: [new GwyhKeyvStore(node)], namespace: 'pages', ttl: 600_000 }),
+});
+
+export function createCaches(app, cacheOptions) {
+  const [node, pages] = [app.get(GwyhNode), app.get(CACHE_MANAGER)];
   const cache = new GwyhCache(node, cacheOptions);
   const store = new Keyv({ store: new GwyhKeyvStore(node) });
 
   const inStore = key => ({ fill: () => store.set(key, 'value'), has: () => store.has(key) });
+  const inPages = key => ({ fill: () => pages.set(key, 'value'), has: () => pages.stores[0].has(key) });
   const byKey = key => ({ ...inCache(cache, key), invalidate: options => cache.invalidate(key, options) });
 
   /** An entry for each way to invalidate one. */
@@ -23,6 +32,10 @@ export function createCaches(node, cacheOptions) {
     everything: id => ({ ...inCache(cache, id), invalidate: options => cache.clear(options) }),
     keyvDelete: id => ({ ...inStore(id), invalidate: () => store.delete(id) }),
     keyvSet: id => ({ ...inStore(id), invalidate: () => store.set(id, 'another value') }),
+    keyvNamespacedDelete: id => ({ ...inPages(id), invalidate: () => pages.del(id) }),
+    keyvNamespacedHashedDelete: id => ENTRIES.keyvNamespacedDelete(id.padEnd(300, '.')),
+    keyvNamespacedSet: id => ({ ...inPages(id), invalidate: () => pages.set(id, 'another value') }),
+    keyvNamespacedClear: id => ({ ...inPages(id), invalidate: () => pages.clear() }),
   };
 
   let commit;
@@ -39,6 +52,8 @@ export function createCaches(node, cacheOptions) {
     },
     commit: () => commit(),
     flushes: () => cache.stats().flushes,
+    read: (key, loaded) => cache.wrap(key, () => loaded),
+    invalidateKey: key => cache.invalidate(key, { confirm: true }),
     fill: (kind, id) => ENTRIES[kind](id).fill(),
     has: (kind, id) => ENTRIES[kind](id).has(),
 

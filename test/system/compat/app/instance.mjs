@@ -1,12 +1,12 @@
-// A Nest application that runs with every version, controlled over IPC. It uses the public API only.
+// A Nest application that runs with both versions, controlled over IPC. It uses the public API only.
 import 'reflect-metadata';
-import { createRequire } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Ctx, EventPattern, Payload } from '@nestjs/microservices';
 import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhRecord, GwyhServer } from 'nestjs-gwyh';
 import { lastValueFrom } from 'rxjs';
+import { cacheModule, createCaches } from './cache.mjs';
 import { PAYLOADS, trafficData } from './payloads.mjs';
 
 const TRAFFIC_INTERVAL_MS = 20;
@@ -33,7 +33,6 @@ function createController(patterns, extras) {
   return EventsController;
 }
 
-const hasEntryPoint = name => `./${name}` in createRequire(import.meta.url)('nestjs-gwyh/package.json').exports;
 const warn = message => process.send({ warning: String(message) });
 const stopping = new AbortController();
 let app, node, client, server, cache, gateway, traffic;
@@ -73,18 +72,18 @@ const COMMANDS = {
       : [createController(['traffic', PAYLOAD_PATTERN])];
     if (requests && serves) controllers.push(requests.createController(() => node));
     class AppModule {}
-    Module({ imports: [GwyhModule.forRoot(options)], controllers })(AppModule);
+    Module({ imports: [GwyhModule.forRoot(options), ...(hasCache ? [cacheModule] : [])], controllers })(AppModule);
     app = await NestFactory.create(AppModule, { logger: { log() {}, warn, error: warn }, abortOnError: false });
     [node, client, server] = [GwyhNode, GwyhClientProxy, GwyhServer].map(token => app.get(token));
     Object.assign(COMMANDS, requests?.createCommands(client));
-    if (hasCache && hasEntryPoint('cache')) {
-      const caches = (await import('./cache.mjs')).createCaches(node, cacheOptions);
+    if (hasCache) {
+      const caches = createCaches(app, cacheOptions);
       cache = caches.cache;
       Object.assign(COMMANDS, caches.commands);
     }
     if (hasGateway) gateway = await (await import('./gateway.mjs')).startGateway(node);
     await app.init();
-    return { id: node.id, zone: node.zone, address: `${node.address.address}:${node.address.port}` };
+    return { id: node.id, zone: node.zone, address: `${node.address.address}:${node.address.port}`, url: gateway?.url };
   },
 
   status: () => ({ isReady: node.isReady, members: node.members(), feedCount: node.feedCount }),
@@ -96,7 +95,6 @@ const COMMANDS = {
 
   /** Each series as `name{labels}`, and the type of each metric. */
   async prometheusNames() {
-    if (!hasEntryPoint('prometheus')) return [];
     const { register } = await import('prom-client');
     (await import('nestjs-gwyh/prometheus')).registerGwyhMetrics({ node, client, server, cache });
     const text = (await register.metrics()).replace(/library_version="[^"]*"/g, 'library_version');

@@ -6,7 +6,7 @@ class Tags extends Set {
   }
 }
 
-/** `arrives` defaults to `data`. `since` names the first release that can emit the payload. */
+/** `arrives` defaults to `data`. */
 export const PAYLOADS = {
   absent: { data: undefined },
   null: { data: null },
@@ -29,14 +29,13 @@ export const PAYLOADS = {
   fewSegments: { data: list(1_000, i => i) },
   large: { data: Buffer.alloc(900_000, 'a pattern of 23 letters') },
   error: {
-    since: '0.2.0',
     data: Object.assign(new TypeError('failed'), { stack: 'trace', code: 7 }),
     arrives: { name: 'TypeError', message: 'failed', stack: 'trace', code: 7 },
   },
-  regExp: { since: '0.2.0', data: /^a+/i, arrives: '/^a+/i' },
-  boxed: { since: '0.2.0', data: Object(5), arrives: 5 },
-  subclass: { since: '0.2.0', data: new Tags(['a', 'b']), arrives: 'a,b' },
-  undefinedInSet: { since: '0.2.0', data: new Set([undefined, null]) },
+  regExp: { data: /^a+/i, arrives: '/^a+/i' },
+  boxed: { data: Object(5), arrives: 5 },
+  subclass: { data: new Tags(['a', 'b']), arrives: 'a,b' },
+  undefinedInSet: { data: new Set([undefined, null]) },
 };
 
 /** The value at an index of a stream of replies. */

@@ -1,4 +1,4 @@
-// The request handlers of instance.mjs, and its commands that call them. Needs release 0.2.0 or later.
+// The request handlers of instance.mjs, and its commands that call them.
 import { Controller } from '@nestjs/common';
 import { Ctx, MessagePattern, Payload, RpcException } from '@nestjs/microservices';
 import { GwyhRecord } from 'nestjs-gwyh';

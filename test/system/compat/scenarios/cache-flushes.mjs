@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { CURRENT, packageDirectory } from '../installations.mjs';
+import { CURRENT, packageDirectory, RELEASE } from '../installations.mjs';
 
 const KEYS = [`hex:${'5e0c91d7'.repeat(8)}`];
 const INSTANCES = 4;
@@ -10,9 +10,9 @@ const logger = { log() {}, warn() {}, error() {} };
 const load = (version, part) => import(pathToFileURL(join(packageDirectory(version), 'dist/lib', part, 'index.js')));
 
 /** Runs on a virtual network, where both deploys meet the same faults and the counts do not depend on the machine. */
-export async function cacheFlushes(_cluster, [release]) {
-  const alone = await deploy(release, release);
-  const upgrade = await deploy(release, CURRENT);
+export async function cacheFlushes() {
+  const alone = await deploy(RELEASE, RELEASE);
+  const upgrade = await deploy(RELEASE, CURRENT);
   const summary = `${upgrade.flushes} flushes and ${upgrade.loads} loads, and ${alone.flushes} and ${alone.loads} without the upgrade`;
   assert.ok(upgrade.reads >= alone.reads && alone.reads > 0, 'requests were not handled');
   assert.equal(upgrade.stale, 0, 'a request overtook an invalidation');
@@ -49,7 +49,7 @@ async function deploy(from, to) {
   async function work() {
     for (const { node, cache } of running()) {
       row++;
-      // A request goes ahead of the last of these. Release 0.7.0 repeats them all.
+      // A request goes ahead of the last of these.
       for (let i = 0; i < 1_000; i++) void cache.invalidate(i === 980 ? 'changed' : `product:${i}`.padEnd(44));
       const replies = node.requestAll('read', new Uint8Array(1), { includeSelf: false });
       await network.run(500);

@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../cluster.mjs';
-import { CURRENT, isAtLeast, runCommand } from '../installations.mjs';
+import { CURRENT, runCommand, VERSIONS } from '../installations.mjs';
 
 /** The `kind` names an entry of app/cache.mjs. */
 export const INVALIDATIONS = [
   ...['key', 'hashedKey', 'tag', 'namespace', 'everything'].flatMap(kind => [{ kind }, { kind, confirm: true }]),
   { kind: 'keyvDelete' },
   { kind: 'keyvSet' },
+  ...['Delete', 'HashedDelete', 'Set', 'Clear'].map(way => ({ kind: `keyvNamespaced${way}` })),
 ];
+
+export const dropsAllEntries = ({ kind }) => kind === 'everything' || kind === 'keyvNamespacedClear';
 
 let entryCount = 0;
 
@@ -35,7 +38,7 @@ export async function checkInvalidation(cluster, writer, readers, { kind, confir
   const expectDropped = () => expectAll(id, false, 'kept the entry');
   await (confirm ? expectDropped() : eventually(expectDropped));
   // A cache flushes when it cannot read a message, which would otherwise pass for the invalidation.
-  if (kind !== 'everything') await expectAll(bystander, true, 'dropped another entry');
+  if (!dropsAllEntries({ kind })) await expectAll(bystander, true, 'dropped another entry');
   else {
     // The broadcast may follow the confirmation and clear the next check's entries, so wait for an event behind it.
     await writer.call('emit', id, 'null');
@@ -44,8 +47,8 @@ export async function checkInvalidation(cluster, writer, readers, { kind, confir
 }
 
 /** Each version drops what another invalidates. */
-export async function cache(cluster, releases) {
-  const nodes = await cluster.add(...[...releases, CURRENT].map(version => ({ version })));
+export async function cache(cluster) {
+  const nodes = await cluster.add(...VERSIONS.map(version => ({ version })));
   for (const writer of nodes) {
     for (const invalidation of INVALIDATIONS)
       await checkInvalidation(cluster, writer, cluster.others(writer), invalidation);
@@ -54,7 +57,7 @@ export async function cache(cluster, releases) {
   return `${nodes.length * INVALIDATIONS.length} invalidations`;
 }
 
-/** The command line drops a key in both caches of every release, and says which releases cannot report. */
+/** The command line drops a key in both caches of both versions. */
 async function checkCommands(cluster, nodes) {
   const variables = { GWYH_KEYS: cluster.options.keys.join(), GWYH_PEERS: nodes[0].address, GWYH_BIND: '127.0.0.1:0' };
   const run = async (...parameters) =>
@@ -63,11 +66,11 @@ async function checkCommands(cluster, nodes) {
   const entries = ['hashedKey', 'keyvDelete'].flatMap(kind => [key, 'bystander'].map(id => [kind, id]));
   for (const node of nodes) for (const entry of entries) await node.call('fill', ...entry);
   const [stats, found] = await Promise.all([run('stats'), run('find', key)]);
-  const expected = new Map(nodes.map(({ id, version }) => [id, isAtLeast(version, '0.8.0') ? 'ok' : 'unsupported']));
+  const expected = new Map(nodes.map(({ id }) => [id, 'ok']));
   for (const rows of [stats, found.instances])
     assert.deepEqual(new Map(rows.map(row => [row.id, row.answer])), expected);
   const { confirmed, held } = await run('invalidate', key);
-  assert.deepEqual([confirmed, held], [nodes.length, [...expected.values()].filter(answer => answer === 'ok').length]);
+  assert.deepEqual([confirmed, held], [nodes.length, nodes.length]);
   for (const node of nodes) {
     for (const [kind, id] of entries)
       assert.equal(await node.call('has', kind, id), id !== key, `${node.name}, ${kind}`);

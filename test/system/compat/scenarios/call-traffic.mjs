@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventually } from '../cluster.mjs';
-import { checkInvalidation, INVALIDATIONS } from './cache.mjs';
+import { checkInvalidation, dropsAllEntries, INVALIDATIONS } from './cache.mjs';
 import { checkSend, checkSendAll, echo, stream } from './requests.mjs';
 
 const EXCHANGES = {
@@ -12,7 +12,8 @@ const EXCHANGES = {
 };
 
 /** Clearing everything would drop the entries of the other nodes' checks. */
-const CONCURRENT_INVALIDATIONS = INVALIDATIONS.filter(({ kind }) => kind !== 'everything');
+const CONCURRENT_INVALIDATIONS = INVALIDATIONS.filter(invalidation => !dropsAllEntries(invalidation));
+const nameOf = ({ kind, confirm }) => `invalidation of ${kind}${confirm ? ', confirmed' : ''}`;
 
 const PAUSE_MS = 50;
 
@@ -40,7 +41,7 @@ export class CallTraffic {
 
     const before = new Map(this.#counts);
     const versions = [...new Set(this.#cluster.running.map(({ version }) => version))];
-    const expected = [...Object.keys(EXCHANGES), 'sendAll', 'invalidation'].flatMap(kind =>
+    const expected = [...Object.keys(EXCHANGES), 'sendAll', ...CONCURRENT_INVALIDATIONS.map(nameOf)].flatMap(kind =>
       versions.flatMap(from => versions.filter(to => to !== from).map(to => keyOf(kind, from, to))),
     );
     await eventually(() => {
@@ -90,14 +91,13 @@ export class CallTraffic {
     // Balancing need not ever choose another version, so every second round names the members in turn.
     const member = number % 2 === 0 ? others[(number / 2) % others.length].id : undefined;
     const pick = list => list[number % list.length];
+    const invalidation = pick(CONCURRENT_INVALIDATIONS);
     await Promise.all([
       ...Object.entries(EXCHANGES).map(async ([kind, exchange]) => {
         count(kind, [await checkSend(cluster, node, exchange, { member })]);
       }),
       checkSendAll(node, others, pick(Object.values(EXCHANGES))).then(() => count('sendAll', others)),
-      checkInvalidation(cluster, node, others, pick(CONCURRENT_INVALIDATIONS)).then(() =>
-        count('invalidation', others),
-      ),
+      checkInvalidation(cluster, node, others, invalidation).then(() => count(nameOf(invalidation), others)),
     ]);
   }
 

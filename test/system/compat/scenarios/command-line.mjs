@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { CURRENT, runCommand } from '../installations.mjs';
+import { CURRENT, RELEASE, runCommand } from '../installations.mjs';
 
-/** The released commands and flags still exist, and the command of each version works with nodes of all. */
-export async function commandLine(cluster, releases) {
-  const versions = [CURRENT, ...releases];
-  // Each release has passed this check, and so has every command and flag of the earlier ones.
-  const [current, released] = await Promise.all([CURRENT, releases.at(-1)].map(readHelp));
+/** The released commands and flags still exist, and the command of each version works with nodes of both. */
+export async function commandLine(cluster) {
+  const versions = [CURRENT, RELEASE];
+  const [current, released] = await Promise.all(versions.map(readHelp));
   assert.ok(released.includes('send --all'), 'the released help was not read');
   const missing = released.filter(name => !current.includes(name));
   assert.ok(missing.length === 0, `Released commands or flags are missing:\n${missing.join('\n')}`);
@@ -36,7 +35,7 @@ export async function commandLine(cluster, releases) {
     const reply = replies.find(({ member }) => member.id === id);
     fields.push(pathsOf({ members: members.find(member => member.id === id), send: reply, emit: emitted }));
   }
-  const releasedFields = [...new Set(fields.slice(1).flat())];
+  const releasedFields = fields[1];
   const lost = releasedFields.filter(path => !fields[0].includes(path));
   assert.ok(lost.length === 0, `Released JSON fields are missing:\n${lost.join('\n')}`);
   return `${released.length} commands and flags, ${releasedFields.length} JSON fields`;

@@ -6,12 +6,17 @@ import { eventually } from '../cluster.mjs';
 const EVENTS_PER_STEP = 50;
 
 /**
- * Instance options that need release 0.3.0 or later. `handlers` maps a pattern to its queue group, or to false.
+ * The options of two services. `handlers` maps a pattern to its queue group, or to false.
  * `order.created` has plain handlers and a group, and `order.paid` only groups.
  */
 export const SERVICES = {
-  orders: { handlers: { traffic: false, 'order.created': false, 'order.paid': 'billing' }, gateway: true },
+  orders: {
+    service: 'orders',
+    handlers: { traffic: false, 'order.created': false, 'order.paid': 'billing' },
+    gateway: true,
+  },
   stock: {
+    service: 'stock',
     handlers: { traffic: false, 'stock.*': false, 'order.created': 'reservations', 'order.paid': 'shipping' },
     wildcards: true,
   },
@@ -33,15 +38,12 @@ function handlingOf({ options: { handlers = { traffic: false }, gateway } }, id)
 /** Events from every node, while nodes come and go. */
 export class EventTraffic {
   #cluster;
-  #isOrdered;
   /** For each node that takes part, the ids that were emitted before it had joined. */
   #sentBeforeJoin = new Map();
   #deliveries = 0;
 
-  /** `isOrdered` needs release 0.3.0 or later. */
-  constructor(cluster, { isOrdered }) {
+  constructor(cluster) {
     this.#cluster = cluster;
-    this.#isOrdered = isOrdered;
   }
 
   get #sent() {
@@ -77,7 +79,7 @@ export class EventTraffic {
       if (!sent.has(id)) continue;
       assert.notEqual(handlingOf(node, id), undefined, `${node.name} handled ${id}`);
       assert.ok(data.body === trafficData(id), `${id} was corrupted`);
-      if (!this.#isOrdered || !isPlain(id) || patternOf(id) === 'chat') continue;
+      if (!isPlain(id) || patternOf(id) === 'chat') continue;
       const number = Number(id.split('/').at(-1));
       assert.ok(number > (latest.get(origin) ?? -1), `${node.name} handled ${id} after number ${latest.get(origin)}`);
       latest.set(origin, number);

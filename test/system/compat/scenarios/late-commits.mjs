@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../cluster.mjs';
-import { CURRENT } from '../installations.mjs';
+import { CURRENT, RELEASE } from '../installations.mjs';
 
 /** Entries of app/cache.mjs. */
 const KINDS = ['key', 'hashedKey', 'tag', 'namespace', 'everything'];
 
-/** An instance with `commitLagMs` adds flags to the invalidations of its transactions, which the release may not know. */
-export async function lateCommits(cluster, [release]) {
+/** An instance with `commitLagMs` adds flags to the invalidations of its transactions. */
+export async function lateCommits(cluster) {
   const [old, current] = await cluster.add(
-    { version: release },
+    { version: RELEASE },
     { version: CURRENT, cacheOptions: { commitLagMs: '16s' } },
   );
   await checkRechecks(old, current);

@@ -1,25 +1,25 @@
 import assert from 'node:assert/strict';
 import ts from 'typescript';
-import { CURRENT, entryPoints, readManifest, resolveDeclarations } from '../installations.mjs';
-import { createProgram } from '../types/compare-declarations.mjs';
+import { CURRENT, entryPoints, readManifest, RELEASE, resolveDeclarations, VERSIONS } from '../installations.mjs';
+
+/** Names that are gone on purpose. One that the released manual shows needs a step in docs/upgrading.md. */
+const REMOVED = [];
+
+const COMPILER_OPTIONS = { module: ts.ModuleKind.NodeNext, lib: ['lib.es2023.d.ts'], types: ['node'] };
 
 /** Every released entry point, export, public member of an exported class or type, and metric still exists. */
-export async function publicNames(cluster, releases) {
+export async function publicNames(cluster) {
   const names = {};
-  for (const node of await cluster.add(...[CURRENT, ...releases].map(version => ({ version })))) {
+  for (const node of await cluster.add(...VERSIONS.map(version => ({ version })))) {
     const found = [...(await node.call('metricNames')), ...(await node.call('prometheusNames'))];
     for (const specifier of entryPoints(node.version)) found.push(...(await node.call('exportNames', specifier)));
     names[node.version] = [...found, ...manifestNames(node.version), ...declaredNames(node.version)];
   }
-  for (const release of releases) {
-    assert.ok(
-      names[release].includes('nestjs-gwyh type GwyhNodeOptions.keys'),
-      `the types of ${release} were not read`,
-    );
-    const missing = names[release].filter(name => !names[CURRENT].includes(name));
-    assert.ok(missing.length === 0, `Names of ${release} are missing:\n${missing.join('\n')}`);
-  }
-  return releases.map(release => `${names[release].length} names`).join(', ');
+  const released = names[RELEASE];
+  assert.ok(released.includes('nestjs-gwyh type GwyhNodeOptions.keys'), 'the released types were not read');
+  const missing = released.filter(name => !names[CURRENT].includes(name) && !REMOVED.includes(name));
+  assert.ok(missing.length === 0, `Names of ${RELEASE} are missing:\n${missing.join('\n')}`);
+  return `${released.length} names`;
 }
 
 /** The conditions of each entry point, such as `require`. */
@@ -32,7 +32,7 @@ function manifestNames(version) {
 function declaredNames(version) {
   const specifiers = entryPoints(version);
   const files = specifiers.map(specifier => resolveDeclarations(version, specifier));
-  const program = createProgram(files);
+  const program = ts.createProgram(files, COMPILER_OPTIONS);
   const checker = program.getTypeChecker();
   return files.flatMap((file, i) =>
     checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))).flatMap(exported => {

@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { Server } from 'socket.io';
 import { io as connect } from 'socket.io-client';
 import { eventually } from '../cluster.mjs';
-import { CURRENT, isAtLeast, packageDirectory } from '../installations.mjs';
+import { CURRENT, packageDirectory, RELEASE } from '../installations.mjs';
 
-/** A socket.io session moves between versions in both directions, by fetch and by handover. Release 0.3.0 only emits. */
-export async function recovery({ options }, releases) {
+/** A socket.io session moves between versions in both directions, by fetch and by handover. */
+export async function recovery({ options }) {
   const servers = [];
   let client;
   try {
-    for (const version of [CURRENT, CURRENT, ...releases]) servers.push(await startServer(version, options, servers));
-    const [first, last, ...old] = servers.filter(({ version }) => isAtLeast(version, '0.4.0'));
+    for (const version of [CURRENT, CURRENT, RELEASE]) servers.push(await startServer(version, options, servers));
+    const [first, last, old] = servers;
     for (const { io } of servers)
       await eventually(async () => assert.equal(await io.sockets.adapter.serverCount(), servers.length));
     const settle = () => Promise.all(servers.map(({ io }) => io.fetchSockets()));
@@ -44,8 +44,8 @@ export async function recovery({ options }, releases) {
       current = next;
       await settle();
     }
-    for (const next of old.flatMap(server => [server, last, server, first])) await moveTo(next, false);
-    for (const next of [...old, last]) await moveTo(next, true);
+    for (const next of [old, last, old, first]) await moveTo(next, false);
+    for (const next of [old, last]) await moveTo(next, true);
     return `${sent.length} replayed events`;
   } finally {
     client?.close();
@@ -59,7 +59,7 @@ async function startServer(version, { keys }, others) {
   const logger = { log() {}, warn() {}, error: console.error };
   const node = new GwyhNode({ keys, logger, bind: '127.0.0.1:0', peers: others.map(({ peer }) => peer) });
   const http = createServer().listen(0, '127.0.0.1');
-  const io = new Server(http, { adapter: createAdapter(node), connectionStateRecovery: {} });
+  const io = new Server(http, { adapter: createAdapter(node, { key: 'socket.io' }), connectionStateRecovery: {} });
   io.on('connection', socket => {
     if (socket.recovered) return;
     socket.join('room');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { PAYLOADS, replyBody } from '../app/payloads.mjs';
 import { eventually } from '../cluster.mjs';
-import { CURRENT, isAtLeast } from '../installations.mjs';
+import { CURRENT, RELEASE } from '../installations.mjs';
 
 /** Requests that succeed, each with the `data` of its replies. */
 export const echo = payload => {
@@ -28,6 +28,7 @@ export async function checkSend(cluster, caller, { request, replies }, options) 
   const server = cluster.all.find(node => node.id === values[0].server);
   await server.receives([id]);
   assert.equal(server.received.get(id).origin, caller.id);
+  assert.equal(cluster.all.filter(({ received }) => received.has(id)).length, 1, `${title} ran more than once`);
   return server;
 }
 
@@ -45,18 +46,14 @@ export async function checkSendAll(caller, servers, { request, replies }, option
   }
 }
 
-/** Each release and the current version call each other: every payload, streams, large replies, failures, cancellations. */
-export async function requests(cluster, releases) {
+/** The two versions call each other: every payload, streams, large replies, failures, cancellations. */
+export async function requests(cluster) {
   const nodes = await cluster.add(
-    ...[CURRENT, ...releases].map(version => ({ version, zone: version, tags: { version } })),
+    ...[CURRENT, RELEASE].map(version => ({ version, zone: version, tags: { version } })),
   );
-  const [current, ...old] = nodes;
-  const pairs = old.flatMap(node => [
-    [node, current],
-    [current, node],
-  ]);
+  const [current] = nodes;
   const mixture = [stream(2_000, 10), stream(10, 900_000), stream(5, 10, 'slowStream'), echo('large')];
-  for (const [caller, server] of pairs) {
+  for (const [caller, server] of [nodes, nodes.toReversed()]) {
     const member = server.id;
     const send = (kind, options, id = nextId(caller)) => caller.call('send', id, { kind }, { member, ...options });
     const check = async (exchange, options = { member }) =>
@@ -72,10 +69,11 @@ export async function requests(cluster, releases) {
     const zones = [caller.zone, server.zone];
     for (const exchange of mixture) await checkSendAll(caller, [caller, server], exchange, { zones });
 
-    // Release 0.3.0 does not send an Error's name and message, and only 0.4.0 and later read them from the current version.
-    const hasTexts = server.version === '0.2.0' || [caller, server].every(({ version }) => isAtLeast(version, '0.4.0'));
-    const texts = hasTexts ? ['RangeError', 'too far'] : [undefined, undefined];
-    assert.deepEqual(Object.values(await caller.call('readError', nextId(caller), { member })), [7, ...texts]);
+    assert.deepEqual(Object.values(await caller.call('readError', nextId(caller), { member })), [
+      7,
+      'RangeError',
+      'too far',
+    ]);
 
     const error = { code: 7, message: 'out of stock' };
     assert.deepEqual(await send('nothing'), { values: [] });

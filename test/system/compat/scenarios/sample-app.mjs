@@ -1,22 +1,13 @@
 import { join } from 'node:path';
-import { appDirectory, compile, CURRENT, extractRelease, RELEASES, run } from '../installations.mjs';
+import { appDirectory, compile, CURRENT, extractRelease, run } from '../installations.mjs';
 
-const PATHS = ['sample-app', 'tsconfig.json'];
-
-/** Each released sample app type-checks against the current package, and its demo, which verifies every delivery, passes. */
-export async function sampleApp(_cluster, releases) {
-  // Several releases have the same sample app.
-  const releaseByTree = new Map();
-  for (const release of releases) {
-    const trees = await run('git', ['rev-parse', ...PATHS.map(path => `${RELEASES[release]}:${path}`)]);
-    releaseByTree.set(trees, release);
-  }
-  // One at a time, because the demos use fixed ports.
-  for (const release of releaseByTree.values()) {
-    const directory = join(appDirectory(CURRENT), `sample-${release}`);
-    await extractRelease(release, directory, PATHS);
-    await compile(join(directory, 'sample-app'));
-    await run(process.execPath, ['dist/sample-app/demo/main.js', '--once'], { cwd: directory });
-  }
-  return `${releaseByTree.size} different ones compiled and ran`;
+/** The released sample app type-checks against the current package, and its demo, which verifies every delivery, passes. */
+export async function sampleApp() {
+  const directory = join(appDirectory(CURRENT), 'released-sample');
+  await extractRelease(directory, ['sample-app', 'tsconfig.json']);
+  await compile(join(directory, 'sample-app'));
+  // A step of docs/upgrading.md. The demo checks that no sender gets its own event.
+  const variables = { GWYH_DELIVER_TO_SELF: 'false' };
+  await run(process.execPath, ['dist/sample-app/demo/main.js', '--once'], { cwd: directory, variables });
+  return 'compiled and ran';
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../cluster.mjs';
-import { CURRENT } from '../installations.mjs';
-import { checkInvalidation, INVALIDATIONS } from './cache.mjs';
+import { VERSIONS } from '../installations.mjs';
+import { checkInvalidation, dropsAllEntries, INVALIDATIONS } from './cache.mjs';
 import { EventTraffic, SERVICES } from './event-traffic.mjs';
 import { checkSend, checkSendAll, echo } from './requests.mjs';
 
@@ -9,15 +9,15 @@ import { checkSend, checkSendAll, echo } from './requests.mjs';
  * Each service has an old and a new member, and takes part in different traffic. In a ring, what a member wants has to
  * pass members that do not want it.
  */
-export async function services(cluster, [release]) {
+export async function services(cluster) {
   const specs = [
     { ...SERVICES.orders, cache: false },
     { ...SERVICES.stock, serves: false },
     { handlers: {}, cache: false, serves: false },
   ];
-  const nodes = await cluster.add(...specs.flatMap(spec => [release, CURRENT].map(version => ({ version, ...spec }))));
+  const nodes = await cluster.add(...specs.flatMap(spec => VERSIONS.map(version => ({ version, ...spec }))));
   const [orders, stock] = [nodes.slice(0, 2), nodes.slice(2, 4)];
-  const events = new EventTraffic(cluster, { isOrdered: true });
+  const events = new EventTraffic(cluster);
   await events.add(nodes);
 
   for (const caller of nodes) {
@@ -26,7 +26,7 @@ export async function services(cluster, [release]) {
       assert.equal((await checkSend(cluster, caller, echo('fewSegments'), { member })).id, member);
   }
   for (const [writer, reader] of [stock, stock.toReversed()]) {
-    for (const invalidation of INVALIDATIONS.filter(({ kind, confirm }) => kind !== 'everything' && !confirm))
+    for (const invalidation of INVALIDATIONS.filter(each => !dropsAllEntries(each) && !each.confirm))
       await checkInvalidation(cluster, writer, [reader], invalidation);
   }
   const ids = orders.map(({ id }) => id).sort();
@@ -36,7 +36,7 @@ export async function services(cluster, [release]) {
   }
 
   // Only the newcomer handles this pattern, so nothing reaches it by way of another member's interest.
-  for (const version of [release, CURRENT]) {
+  for (const version of VERSIONS) {
     const pattern = `audit.${version.replaceAll('.', '')}`;
     const [newcomer] = await cluster.add({ ...specs[2], version, handlers: { [pattern]: false } });
     for (const node of nodes) await node.call('emitTo', pattern, `${node.name}/${pattern}/0`);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { appDirectory, CURRENT, packageDirectory, run } from '../installations.mjs';
+import { appDirectory, packageDirectory, RELEASE, run, VERSIONS } from '../installations.mjs';
 
 /** Invalid for every variable except a zone or cluster name, so the outcome shows whether the variable is read. */
 function malformedFor(name) {
@@ -33,16 +33,16 @@ const EXAMPLES = {
 };
 
 /** Every released option and variable is still accepted, and every variable is still read. */
-export async function settings(cluster, [release]) {
+export async function settings(cluster) {
   // Only the release is read through a private module, whose path cannot change any more.
-  const path = join(packageDirectory(release), 'dist/lib/runtime/config/option-table.js');
+  const path = join(packageDirectory(RELEASE), 'dist/lib/runtime/config/option-table.js');
   const { VARIABLES, variableOf, ...exported } = await import(pathToFileURL(path));
   const defaults = Object.entries(exported)
     .filter(([name]) => /_(OPTIONS|EXTRAS)$/.test(name))
     .flatMap(([, table]) => Object.entries(table).map(([option, entry]) => [option, entry.default]));
   const values = Object.entries({ ...Object.fromEntries(defaults), ...EXAMPLES });
 
-  const keyFile = join(appDirectory(release), 'keys.txt');
+  const keyFile = join(appDirectory(RELEASE), 'keys.txt');
   writeFileSync(keyFile, cluster.options.keys[0]);
   const variables = [...values.map(([option, value]) => [variableOf(option), `${value}`]), ['GWYH_KEYS_FILE', keyFile]];
   assert.deepEqual(new Set(variables.map(([name]) => name)), new Set(VARIABLES));
@@ -56,15 +56,15 @@ export async function settings(cluster, [release]) {
   const malformed = VARIABLES.map(name => ({ variables: { [name]: malformedFor(name) } }));
   const cases = [{}, ...valid, ...malformed];
   const [released, current] = await Promise.all(
-    [release, CURRENT].map(async version => {
+    VERSIONS.map(async version => {
       const output = await run(process.execPath, [join(appDirectory(version), 'settings.mjs'), JSON.stringify(cases)]);
       return JSON.parse(output);
     }),
   );
   for (const [i, given] of cases.entries()) {
     const text = JSON.stringify(given);
-    if (valid.includes(given)) assert.notEqual(released[i], 'refused', `${release} refuses ${text}`);
-    if (malformed.includes(given)) assert.notEqual(released[i], released[0], `${release} ignores ${text}`);
+    if (valid.includes(given)) assert.notEqual(released[i], 'refused', `${RELEASE} refuses ${text}`);
+    if (malformed.includes(given)) assert.notEqual(released[i], released[0], `${RELEASE} ignores ${text}`);
     assert.equal(current[i], released[i], `${text} gives "${current[i]}" instead of "${released[i]}"`);
   }
   return `${values.length} options, ${VARIABLES.length} variables`;

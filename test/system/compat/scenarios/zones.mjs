@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { CURRENT } from '../installations.mjs';
+import { CURRENT, RELEASE } from '../installations.mjs';
 
 const ZONES = ['east', 'west', 'north'];
 
 /** The old nodes are few, so that their neighbours may hold only markers of the events that they ask for. */
-export async function zones(cluster, releases) {
+export async function zones(cluster) {
   const nodes = await cluster.add(
     ...ZONES.flatMap(zone => Array.from({ length: 3 }, () => ({ version: CURRENT, zone }))),
-    ...releases.map((version, i) => ({ version, zone: ZONES[i % ZONES.length] })),
+    ...ZONES.map(zone => ({ version: RELEASE, zone })),
   );
   const expected = new Map(nodes.map(node => [node, []]));
   for (const sender of nodes) {
