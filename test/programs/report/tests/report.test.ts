@@ -116,7 +116,7 @@ describe('the performance pages', () => {
 
   it('name every commit, and warn of quick runs', () => {
     const { page } = renderRuns({ faults: [runIn(), runIn({ commit: 'def5678', isQuick: true })] });
-    expect(page).toMatch(/0\.6\.0 \(commits abc1234 and def5678\) .* too noisy to cite/);
+    expect(page).toMatch(/1\.0\.0 \(commits abc1234 and def5678\) .* too noisy to cite/);
   });
 
   it('reject a table that mixes releases', () => {
