@@ -35,7 +35,7 @@ async function startApplication(name, peers, cacheOptions = {}) {
   Controller()(Handlers);
   class AppModule {}
   const imports = [
-    GwyhModule.forRoot({ bind: '127.0.0.1:0', peers, keys, service: name, requests: true }),
+    GwyhModule.forRoot({ bind: '127.0.0.1:0', peers, keys, service: name, requests: true, handlers: 'all' }),
     GwyhCacheModule.forRoot(cacheOptions),
   ];
   Module({ imports, controllers: [Handlers] })(AppModule);

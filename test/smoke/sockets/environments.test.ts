@@ -1,10 +1,15 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { NestFactory } from '@nestjs/core';
+import { EventPattern, MessagePattern } from '@nestjs/microservices';
+import { Test } from '@nestjs/testing';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { handler } from '../../unit/nest/applications.js';
 import { MemoryLogger } from '../../unit/nest/memory-logger.js';
 
 const KEY = `hex:${'c7'.repeat(32)}`;
+const alone = { bind: '127.0.0.1:0', peers: [] };
+const QUIET = { logger: false, abortOnError: false };
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -15,12 +20,10 @@ function createNode(options = {}) {
 }
 
 describe('with NODE_ENV=production', () => {
-  const alone = { bind: '127.0.0.1:0', peers: [] };
-
   it('an application without a key can be created, but does not start', async () => {
     vi.stubEnv('NODE_ENV', 'production');
     const root = { module: class App {}, imports: [GwyhModule.forRoot(alone)] };
-    const app = await NestFactory.create(root, { logger: false, abortOnError: false });
+    const app = await NestFactory.create(root, QUIET);
     onTestFinished(() => app.close());
     await expect(app.init()).rejects.toThrow(/no key is set.*GWYH_KEYS.*keygen/);
   });
@@ -33,6 +36,37 @@ describe('with NODE_ENV=production', () => {
     ];
     for (const node of nodes) await node.start();
     expect(nodes.map(node => node.isRunning)).toEqual([true, true]);
+  });
+});
+
+describe('outside a test runner, a module with a request handler', () => {
+  const context = root => NestFactory.createApplicationContext(root, QUIET);
+
+  async function start(create, { variable, decorator = MessagePattern, ...options } = {}) {
+    vi.stubEnv('VITEST_WORKER_ID', undefined);
+    vi.stubEnv('GWYH_HANDLERS', variable);
+    const imports = [GwyhModule.forRoot({ ...alone, requests: true, logger: new MemoryLogger(), ...options })];
+    const app = await create({ module: class App {}, imports, controllers: [handler(decorator('salaries'), () => 1)] });
+    onTestFinished(() => app.close());
+    await app.init();
+    return app.get(GwyhNode).isRunning;
+  }
+
+  it('does not start as an application context', async () => {
+    await expect(start(context)).rejects.toThrow(/salaries.*GWYH_HANDLERS=none.*GWYH_HANDLERS=all/);
+  });
+
+  it.each([
+    ['a script', context, { variable: 'none' }],
+    ['a worker', context, { variable: 'all' }],
+    ['a context with the option', context, { handlers: 'all' }],
+    ['a context that has only event handlers', context, { decorator: EventPattern }],
+    ['a context without "requests"', context, { requests: false }],
+    ['an HTTP application', root => NestFactory.create(root, QUIET)],
+    ['a microservice of another transport', root => NestFactory.createMicroservice(root, QUIET)],
+    ['a testing module', root => Test.createTestingModule({ imports: [root] }).compile()],
+  ])('starts as %s', async (_, create, options) => {
+    expect(await start(create, options)).toBe(true);
   });
 });
 

@@ -63,7 +63,9 @@ const options = { bind: '127.0.0.1:0', offload, logger: { log, warn: log, error:
 
 async function startApplication(peers, controllers) {
   class AppModule {}
-  Module({ controllers, imports: [GwyhModule.forRoot({ ...options, peers, requests: true })] })(AppModule);
+  Module({ controllers, imports: [GwyhModule.forRoot({ ...options, peers, requests: true, handlers: 'all' })] })(
+    AppModule,
+  );
   return NestFactory.createApplicationContext(AppModule, { logger: false, abortOnError: false });
 }
 

@@ -47,7 +47,12 @@ export async function createReplica(setup: ProcessSetup, controller: Type): Prom
 }
 
 function gwyhModule({ addresses }: ProcessSetup) {
-  return GwyhModule.forRoot({ requests: true, keys: [`hex:${'0123456789abcdef'.repeat(4)}`], peers: addresses });
+  return GwyhModule.forRoot({
+    requests: true,
+    handlers: 'all',
+    keys: [`hex:${'0123456789abcdef'.repeat(4)}`],
+    peers: addresses,
+  });
 }
 
 /** Writes to stderr, because stdout is for the result. */

@@ -43,10 +43,24 @@ describe('skipped global enhancers', () => {
     { provide: APP_FILTER, useValue: { catch() {} } },
   ];
 
-  it('draw one warning that names their kinds and the patterns', async () => {
-    const { logger } = await start({}, { providers });
-    expect(logger.of('warn')).toEqual([
-      expect.stringMatching(/Global pipes, interceptors, filters do not run.*paid, mail\.\*.*inheritAppConfig/),
+  it.each([
+    ['guards', { provide: APP_GUARD, useValue: { canActivate: () => true } }],
+    ['pipes', providers[0]],
+    ['interceptors', providers[1]],
+  ])('fail the start if request handlers would skip %s', async (kind, provider) => {
+    await expect(start({}, { providers: [provider] })).rejects.toThrow(
+      new RegExp(`"inheritAppConfig".*Global ${kind} do not run.*mail`),
+    );
+  });
+
+  it.each([
+    ['requests are off', { requests: false }, { providers }, 'pipes, interceptors, filters'],
+    ['no handler serves requests', {}, { providers, controllers: [handler(EventPattern('paid'), () => 1)] }, 'pipes'],
+    ['they are only filters', {}, { providers: [providers[2]] }, 'filters'],
+  ])('draw one warning with their kinds and the patterns if %s', async (_, options, metadata, kinds) => {
+    const { logger } = await start(options, metadata);
+    expect(logger.of('warn').filter(line => line.includes('ENHANCERS'))).toEqual([
+      expect.stringMatching(new RegExp(`Global ${kinds}.* do not run.*paid.*inheritAppConfig`)),
     ]);
   });
 
