@@ -71,7 +71,7 @@ it('the filters of handleDisconnect() still run', async () => {
 it('an emitter reaches a gateway with a path', async () => {
   const { node, client } = await startApp(() => undefined, { path: '/live' });
   const news = once(client, 'news');
-  createEmitter(node).emit('news', 'default path');
-  createEmitter(node, { path: '/live' }).emit('news', 'live');
+  createEmitter(node, { key: node.instance.service }).emit('news', 'default path');
+  createEmitter(node, { key: node.instance.service, path: '/live' }).emit('news', 'live');
   expect(await news).toEqual(['live']);
 });

@@ -308,7 +308,7 @@ describe('the gwyh adapter with unusual messages', () => {
     const all = await connectThree(['red'], ['red', 'blue'], ['blue']);
     const tenant = await connect(servers[1], 't', { namespace: '/tenant-1' });
     await servers[0].run((_io, _argument, { createEmitter, node }) => {
-      const emitter = createEmitter(node);
+      const emitter = createEmitter(node, { key: node.instance.service });
       emitter.to('red').except('blue').compress(false).emit('news', 'only red');
       emitter.in('blue').socketsJoin('green');
       emitter.in('red').socketsLeave(['green']);

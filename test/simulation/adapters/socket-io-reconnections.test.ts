@@ -11,7 +11,7 @@ it.each(seedsUpTo(3))(
   async seed => {
     const { cluster, network, servers, addServer, connect } = await startRecoveryLab(3, { seed });
     const random = (below: number) => Math.floor(below * randomUnit(target => network.random(target)));
-    const emitters = (await cluster.add(2)).map(node => createEmitter(node));
+    const emitters = (await cluster.add(2)).map(node => createEmitter(node, { key: 'nestjs-gwyh' }));
     const clients = [];
     while (clients.length < 6) clients.push(await connect(new Client(), servers[clients.length % 3]));
     // Each server gets the senders' messages in another order.

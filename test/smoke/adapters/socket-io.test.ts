@@ -46,7 +46,7 @@ describe('a server', () => {
     const other = await connect(new Client(), second);
     const tenant = await connect(new Client('/tenant-1'), first);
     const [worker] = await cluster.add(1);
-    const emitter = createEmitter(worker);
+    const emitter = createEmitter(worker, { key: 'nestjs-gwyh' });
     emitter.to('room').emit('news', 'both');
     emitter.except(client.sid).emit('news', 'other');
     emitter.of('tenant-1').emit('news', 'tenant');
@@ -130,7 +130,7 @@ describe('connection state recovery', () => {
     const witness = await connect(new Client(), second);
     const [worker] = await cluster.add(1);
     network.conditions = (_from, to) => ({ loss: Number(to.address === second.endpoint.address) });
-    createEmitter(worker).to('room').emit('news', 1);
+    createEmitter(worker, { key: 'nestjs-gwyh' }).to('room').emit('news', 1);
     await network.run(5);
     client.disconnect();
     network.conditions = () => ({});

@@ -39,19 +39,19 @@ describe('with NODE_ENV=production', () => {
   });
 });
 
+const context = root => NestFactory.createApplicationContext(root, QUIET);
+
+async function start(create, { variable, decorator = MessagePattern, ...options } = {}) {
+  vi.stubEnv('VITEST_WORKER_ID', undefined);
+  vi.stubEnv('GWYH_HANDLERS', variable);
+  const imports = [GwyhModule.forRoot({ ...alone, requests: true, logger: new MemoryLogger(), ...options })];
+  const app = await create({ module: class App {}, imports, controllers: [handler(decorator('salaries'), () => 1)] });
+  onTestFinished(() => app.close());
+  await app.init();
+  return app.get(GwyhNode).isRunning;
+}
+
 describe('outside a test runner, a module with a request handler', () => {
-  const context = root => NestFactory.createApplicationContext(root, QUIET);
-
-  async function start(create, { variable, decorator = MessagePattern, ...options } = {}) {
-    vi.stubEnv('VITEST_WORKER_ID', undefined);
-    vi.stubEnv('GWYH_HANDLERS', variable);
-    const imports = [GwyhModule.forRoot({ ...alone, requests: true, logger: new MemoryLogger(), ...options })];
-    const app = await create({ module: class App {}, imports, controllers: [handler(decorator('salaries'), () => 1)] });
-    onTestFinished(() => app.close());
-    await app.init();
-    return app.get(GwyhNode).isRunning;
-  }
-
   it('does not start as an application context', async () => {
     await expect(start(context)).rejects.toThrow(/salaries.*GWYH_HANDLERS=none.*GWYH_HANDLERS=all/);
   });

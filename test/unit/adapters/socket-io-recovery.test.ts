@@ -187,7 +187,7 @@ it.each([[[]], [['room']]])(
     const witness = await connect(new Client(), servers[1]);
     await network.run(100);
     network.conditions = (_from, to) => ({ loss: to.address === servers[1].node.address.address ? 1 : 0 });
-    createEmitter(worker).to(rooms).emit('news', 1);
+    createEmitter(worker, { key: 'nestjs-gwyh' }).to(rooms).emit('news', 1);
     await network.run(5);
     client.disconnect();
     network.conditions = () => ({});
@@ -223,7 +223,7 @@ it('applies a removal that only the new server has got', async () => {
   const { cluster, network, servers, connect } = await startRecoveryLab(2);
   const [worker] = await cluster.add(1);
   const client = await connect(new Client(), servers[0]);
-  const emitter = createEmitter(worker);
+  const emitter = createEmitter(worker, { key: 'nestjs-gwyh' });
   emitter.emit('tick');
   await network.run(1_000);
   network.block(worker.address, servers[0].node.address);

@@ -132,12 +132,27 @@ it('keeps an empty response undefined', async () => {
   expect(await cluster.outcome(servers[0].io.serverSideEmitWithAck('ping'))).toStrictEqual([undefined]);
 });
 
+it('each service has its own key, unless the servers name one', async () => {
+  const cluster = new NodeCluster(1);
+  const servers = [['office'], ['office'], ['shop'], ['legacy', 'office']].map(([service, key]) =>
+    addServer(cluster, service, { key }, { service }),
+  );
+  for (const { node } of servers) await node.start();
+  await cluster.converge();
+
+  servers[0].io.serverSideEmit('who', 1);
+  createEmitter(servers[0].node, { key: 'shop' }).serverSideEmit('who', 2);
+  await cluster.network.run(100);
+  expect(servers.map(({ heard }) => heard)).toEqual([[], [1], [2], [1]]);
+  expect(() => createEmitter(servers[0].node)).toThrow(/"key".*"service" name/);
+});
+
 it("an emitter reaches every server, its own node's too, and is not waited for", async () => {
   const { cluster, network, servers, timed } = await startServers('ab');
   const worker = labNode(cluster, { serves: false });
-  createEmitter(worker.node).serverSideEmit('who', 1);
+  createEmitter(worker.node, { key: 'nestjs-gwyh' }).serverSideEmit('who', 1);
   await cluster.converge();
-  createEmitter(servers[0].node).serverSideEmit('who', 2);
+  createEmitter(servers[0].node, { key: 'nestjs-gwyh' }).serverSideEmit('who', 2);
   createEmitter(servers[0].node, { key: 'admin' }).serverSideEmit('who', 3);
   await network.run(100);
   for (const { heard } of servers) expect(heard).toEqual([1, 2]);
@@ -165,7 +180,7 @@ it('a server without a port that only emits is not waited for, until it has a li
 
 it('an emitter refuses reserved events and callbacks, and logs what it cannot send', async () => {
   const { servers } = await startServers('a');
-  const emitter = createEmitter(servers[0].node);
+  const emitter = createEmitter(servers[0].node, { key: 'nestjs-gwyh' });
   expect(() => emitter.emit('disconnect')).toThrow(/socket.io reserves it/);
   expect(() => emitter.serverSideEmit('who', () => {})).toThrow(/gets no acknowledgements/);
   emitter.of('chat').emit('large', 'x'.repeat(2 ** 20));
