@@ -46,7 +46,7 @@ it.each([
   for (const _ of upTo(300)) void api.node.channel('work').broadcast(bytes());
   await cluster.pass(7_000, 50);
   expect(worker.started).toHaveLength(300);
-  expect(worker.node.parts.backlogs.paced.at(-1).backlog.maxBytes).toBe(row.expected);
+  expect(worker.node.parts.backlogs.paced.at(-1).maxBytes).toBe(row.expected);
 });
 
 const project = ({ onEvent }) => onEvent('row', 20);

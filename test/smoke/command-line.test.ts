@@ -7,7 +7,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache } from '../../lib/cache/index.js';
 import { RemoteCaches } from '../../lib/cache/tools.js';
 import { GwyhClientProxy, GwyhRecordBuilder, GwyhServer } from '../../lib/index.js';
-import { GwyhInspector, GwyhNode, GwyhUnsupportedError, OTHER_PATTERNS } from '../../lib/runtime/index.js';
+import { GwyhInspector, GwyhNode, OTHER_PATTERNS } from '../../lib/runtime/index.js';
 import { startServer } from '../simulation/groups/servers.js';
 import { pressCtrlC, runCommand } from '../support/nodes/command-line.js';
 import { KEYS, NodeCluster } from '../support/nodes/node-cluster.js';
@@ -422,7 +422,6 @@ describe('doctor', () => {
 });
 
 const { status: askForStatus } = GwyhInspector.prototype;
-const TOO_OLD = Object.create(GwyhUnsupportedError.prototype);
 const SILENT = new Error('No answer.');
 
 afterEach(() => {
@@ -491,17 +490,17 @@ describe('the program', () => {
   });
 });
 
-describe('with members that are old or silent', () => {
-  it('members and keys say why a status is missing', async () => {
+describe('with members that are silent', () => {
+  it('members and keys say that a status is missing', async () => {
     const { run, shops, billing } = await startShop();
-    editStatuses([billing, TOO_OLD], [shops[0], SILENT], [shops[1], () => ({ keyFingerprints: [] })]);
+    editStatuses([billing, SILENT], [shops[0], SILENT], [shops[1], () => ({ keyFingerprints: [] })]);
     expect(tableWith('ZONE', (await run('members')).stdout)).toMatchObject([
-      { SERVICE: 'billing', STATE: 'up (older version, no status)', UPTIME: '-', MISSED: '-', PID: '-', VERSION: '-' },
+      { SERVICE: 'billing', STATE: 'up (no answer)', UPTIME: '-', MISSED: '-', PID: '-', VERSION: '-' },
       { HOST: '10.0.0.1', STATE: 'up (no answer)' },
       { STATE: 'up' },
     ]);
     const holds = tableWith('HOLDS', (await run('keys')).stdout).map(row => row.HOLDS);
-    expect(holds).toEqual(['older version, no status', 'no answer', 'no keys']);
+    expect(holds).toEqual(['no answer', 'no answer', 'no keys']);
     expect(JSON.parse((await run('keys --json')).stdout[0])).toMatchObject({ members: { length: 3 }, keys: [] });
   });
 
@@ -531,35 +530,29 @@ describe('with members that are old or silent', () => {
   });
 
   it('cache find names who may hold the key too', async () => {
-    const { run, shops, billing } = await startShop();
+    const { run, shops } = await startShop();
     const { find } = RemoteCaches.prototype;
     const outcomes = [() => Promise.reject(SILENT), undefined, () => ({ count: 0, state: 'partitioned' })];
     vi.spyOn(RemoteCaches.prototype, 'find').mockImplementation(function (name) {
       return (outcomes.shift() ?? find).call(this, name);
     });
-    editStatuses([billing, () => ({ statistics: undefined })]);
     expect(await run('cache find a')).toEqual({
       code: 0,
-      stdout: ['Found the key "a" on 0 of 3 instances.'],
+      stdout: ['Found the key "a" on 0 of 2 instances.'],
       stderr: [
         `warning: shop on ${shops[0].host} (10.0.0.1:6969) did not answer, and may hold it too.`,
-        'warning: billing on 10.0.0.3 (10.0.0.3:6969) runs a release before 0.8.0, and may hold it too.',
         expect.stringMatching(/^warning: Caches are partitioned/),
       ],
     });
-    editStatuses([billing, SILENT]);
-    expect((await run('cache find a')).stderr).toEqual([expect.stringMatching(/billing .* did not answer/)]);
   });
 
-  it('cache invalidate says what they cannot do, and fails for a partition', async () => {
+  it('cache invalidate fails for a partition', async () => {
     const { run } = await startShop();
-    const find = vi.spyOn(RemoteCaches.prototype, 'find').mockRejectedValue(TOO_OLD);
-    expect(await run('cache invalidate a')).toEqual({
-      code: 0,
-      stdout: [expect.stringMatching(/^2 of 2 .* 0 held it, and 2 cannot tell before release 0.8.0.$/)],
-      stderr: [expect.stringContaining('No instance of release 0.8.0 or later has sent the invalidation on.')],
+    vi.spyOn(RemoteCaches.prototype, 'find').mockResolvedValue({
+      count: 1,
+      state: 'partitioned',
+      otherNamespaces: [['eu']],
     });
-    find.mockResolvedValue({ count: 1, state: 'partitioned', otherNamespaces: [['eu']] });
     vi.spyOn(RemoteCaches.prototype, 'broadcast').mockRejectedValue(SILENT);
     const { code, stdout, stderr } = await run('cache invalidate a --json');
     expect([code, JSON.parse(stdout[0])]).toMatchObject([1, { name: 'a', ok: false, confirmed: 2, held: 2 }]);
@@ -571,7 +564,7 @@ describe('with members that are old or silent', () => {
   });
 
   it('cache stats keeps their rows, and shows the columns that some cache has', async () => {
-    const { run, shops, billing } = await startShop();
+    const { run, shops } = await startShop();
     const figures = {
       state: 'partitioned',
       flushes: { lost: 2, join: 1 },
@@ -582,30 +575,21 @@ describe('with members that are old or silent', () => {
     };
     const withFigures = [shops[0], ({ caches }) => ({ caches: [{ ...caches[0], ...figures }] })];
     const checks = vi.spyOn(RemoteCaches.prototype, 'checks');
-    editStatuses([billing, () => ({ statistics: undefined })], withFigures, [shops[1], SILENT]);
+    editStatuses(withFigures, [shops[1], SILENT]);
     const { stdout, stderr } = await run('cache stats');
     expect(tableWith('STATE', stdout)).toMatchObject([
-      { SERVICE: 'billing', STATE: 'older version, no status', FETCHES: '-' },
       { 'HIT RATIO': '-', FLUSHES: '3', 'LAST FLUSH': 'lost, 5s ago', UNCACHED: '40 undefined, 2 size' },
       { STATE: 'no answer', UNSHARED: '-' },
     ]);
     expect(cellsOf(stdout[0]).slice(-4)).toEqual(['LAST FLUSH', 'UNCACHED', 'FETCHES', 'UNSHARED']);
     expect([stderr, checks.mock.calls]).toEqual([[expect.stringMatching(/^warning: Caches are partitioned/)], []]);
-    editStatuses([billing, TOO_OLD]);
-    expect(JSON.parse((await run('cache stats --json')).stdout[0]).map(row => row.service)).toEqual(['shop', 'shop']);
   });
 
-  it('services blames a silent replica, but neither an old one nor one that leaves during the window', async () => {
-    const { cluster, run, shops, billing } = await startShop();
-    editStatuses([billing, TOO_OLD], [shops[0], SILENT]);
+  it('services blames a silent replica, but not one that leaves during the window', async () => {
+    const { cluster, run, shops } = await startShop();
+    editStatuses([shops[0], SILENT]);
     cluster.network.schedule(cluster.network.now() + 1_200, () => shops[1].close());
     const { stdout } = await run('services --timeout 1s');
-    expect(tableWith('HEALTHY', stdout).find(row => row.SERVICE === 'billing')).toMatchObject({
-      HEALTHY: '1/1',
-      'IN/S': '-',
-      ERRORS: '-',
-      MEAN: '-',
-    });
     expect(tableWith('PROBLEM', stdout)).toMatchObject([{ SERVICE: 'shop', REPLICA: '10.0.0.1' }]);
     expect(stdout.filter(line => /^(EMITTER|SERVICE .*LAST ERROR)/.test(line))).toEqual([]);
   });

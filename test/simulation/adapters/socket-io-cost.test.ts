@@ -2,8 +2,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { PacketIndex } from '../../../lib/adapters/socket.io/packet-index.js';
 import { SessionStore } from '../../../lib/adapters/socket.io/session-store.js';
-import { Snapshots } from '../../../lib/adapters/socket.io/snapshots.js';
-import { GwyhNode } from '../../../lib/runtime/index.js';
 import { Client, startRecoveryLab } from '../../support/nodes/recovery-lab.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -214,28 +212,17 @@ it.each(['stays', 'closes'])('imports a large handover in steps on a server that
   expect(clients[0].news).toEqual(times(5_000, i => i));
 });
 
-it.each([
-  ['of this release', 60, true],
-  ['of this release, but has only just joined', 0, false],
-  ['of release 0.5.0', 60, false],
-])('hands a long history to a server that is %s', async (kind, seconds, allowsChunks) => {
+it.each([60, 0])('hands a long history to a server that joined %i s before', async seconds => {
   const lab = await startCrowd(1, 1);
   const { network, servers, clients, cluster } = lab;
   lab.leave();
   times(2_500, i => lab.io.local.emit('news', i));
-  const { serve } = GwyhNode.prototype;
-  vi.spyOn(GwyhNode.prototype, 'serve').mockImplementation(function (name, handler, options) {
-    const isUnknown = kind.includes('0.5.0') && options.namespace.endsWith(':senders');
-    return isUnknown ? () => {} : serve.call(this, name, handler, options);
-  });
   await network.run(2_000);
   const added = await lab.addServer();
   await network.runUntil(() => added.node.isReady && servers[0].node.members().length > 0, 5_000);
   network.advance(1_000 * seconds);
   await network.run(50 * seconds);
-  const exportAll = vi.spyOn(Snapshots.prototype, 'exportAll');
   await cluster.outcome(servers[0].close());
-  expect(exportAll.mock.calls).toEqual([[allowsChunks]]);
   await connectAll(lab, clients, added);
   expect(clients[0].news).toEqual(times(2_500, i => i));
 });

@@ -1,7 +1,8 @@
+import { decodeMulti } from '@msgpack/msgpack';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { OBSERVING } from '../../../lib/cli/visit.js';
-import { Peer } from '../../../lib/engine/peers/peer.js';
-import { BROADCAST_FRAMES } from '../../../lib/engine/wire/frame.js';
+import { FrameDispatch } from '../../../lib/engine/frame-dispatch.js';
+import { Frame } from '../../../lib/engine/wire/frame.js';
 import { GwyhInspector } from '../../../lib/runtime/index.js';
 import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
@@ -30,6 +31,35 @@ function createCluster(seed, isGossipOnly = false) {
   return { network, alarms, start, startMany, burst };
 }
 
+const BROADCAST_FRAMES = [
+  'segment',
+  'continuation',
+  'batch',
+  'ihave',
+  'nack',
+  'forwardingMode',
+  'offer',
+  'backfillRequest',
+  'backfillReply',
+  'positions',
+  'positionsAck',
+  'poll',
+  'progress',
+  'marker',
+  'transitRequest',
+];
+
+/** The types of the frames that observers receive from now on. */
+function recordFramesToObservers() {
+  const types = new Set();
+  const { read } = FrameDispatch.prototype;
+  vi.spyOn(FrameDispatch.prototype, 'read').mockImplementation(function (peer, from, plaintext, ...rest) {
+    if (this.context.options.isObserver) for (const frame of decodeMulti(plaintext)) types.add(frame[0]);
+    return read.call(this, peer, from, plaintext, ...rest);
+  });
+  return types;
+}
+
 const delivered = nodes => nodes.map(node => node.metrics().broadcastsDelivered);
 
 describe.each([1, 2, 3, 4, 5].flatMap(seed => ['gossip', 'unicast'].map(way => [way, seed])))(
@@ -38,8 +68,7 @@ describe.each([1, 2, 3, 4, 5].flatMap(seed => ['gossip', 'unicast'].map(way => [
     const isGossipOnly = way === 'gossip';
 
     it.each([1, 5])('is sent no broadcast frame, and the others get everything (%i feeds)', async subscriptions => {
-      // Only observers consult this set, for every frame that they receive.
-      const isBroadcastFrame = vi.spyOn(BROADCAST_FRAMES, 'has');
+      const received = recordFramesToObservers();
       const { network, alarms, startMany, burst } = createCluster(seed, isGossipOnly);
       const nodes = await startMany(5, { subscriptions });
       await network.run(6_000);
@@ -60,19 +89,8 @@ describe.each([1, 2, 3, 4, 5].flatMap(seed => ['gossip', 'unicast'].map(way => [
       for (const observer of observers) void observer.close();
       await network.run(10_000);
       expect(nodes.map(node => node.members().length)).toEqual(Array(5).fill(4));
-      expect(new Set(isBroadcastFrame.mock.results.map(({ value }) => value))).toEqual(new Set([false]));
-      expect(alarms).toEqual([]);
-    });
-
-    it('does not break the ring of nodes that ignore its capability', async () => {
-      vi.spyOn(Peer.prototype, 'isObserver', 'get').mockReturnValue(false);
-      const { network, alarms, start, startMany, burst } = createCluster(seed, isGossipOnly);
-      const nodes = await startMany(5, { subscriptions: 1 });
-      await network.run(6_000);
-      const observer = await start(OBSERVING);
-      await burst(nodes);
-      await burst(nodes);
-      expect(delivered([observer, ...nodes])).toEqual([0, ...Array(5).fill(2 * 84)]);
+      expect(received).toContain(Frame.heartbeat);
+      expect(BROADCAST_FRAMES.filter(name => received.has(Frame[name]))).toEqual([]);
       expect(alarms).toEqual([]);
     });
 

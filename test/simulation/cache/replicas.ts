@@ -6,7 +6,7 @@ import { createDeployment, waitUntilWhole } from '../../support/nodes/deployment
 
 const CURRENT = { ...mainExports, ...runtimeExports, ...cacheExports };
 
-/** The variable names the folder `dist/lib` of release 0.10.0, whose `distribute` has another format. */
+/** The variable names the folder `dist/lib` of release 0.15.0. */
 const folder = process.env.OLD_CACHE_RELEASE;
 const OLD = folder && {
   ...(await import(`${folder}/index.js`)),
@@ -93,11 +93,11 @@ export class DistributingReplicas extends Replicas {
 
   override createCache(node, options) {
     const { random, verifiedShare } = this;
-    const newOptions = this.isOld(node) ? {} : { distributeAcrossZones: this.hasZones, classes: [Row] };
     const cache = super.createCache(node, {
       logger: { warn() {} },
       distribute: random.unit() < 0.5,
-      ...newOptions,
+      distributeAcrossZones: this.hasZones,
+      classes: [Row],
       ...options,
     });
     const wrap = cache.wrap.bind(cache);

@@ -89,7 +89,7 @@ it('a preamble that was discarded with its stream is sent again', async () => {
   await sender.send('news');
   const failing = sender.node.request('ask', bytes(), { member: receiver.node.id }).catch(error => error);
   await cluster.network.run(10);
-  sender.node['running'].messaging.abandon(receiver.node.id, false);
+  sender.node['running'].messaging.abandon(receiver.node.id);
   cluster.network.heal();
   await cluster.outcome(failing);
   await cluster.pass(1_500);

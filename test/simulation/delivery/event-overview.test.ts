@@ -4,13 +4,7 @@ import { ratesBetween, summarize } from '../../../lib/overview/index.js';
 import { createAppCluster, on, settle, startApp } from './applications.js';
 
 /** Emits ten times a second for 16 s, and returns what `services` would show of the last four. */
-async function observe({
-  work = () => undefined,
-  extras = {},
-  emit = client => client.emit('pay', {}),
-  isGone,
-  asReported = each => each,
-}) {
+async function observe({ work = () => undefined, extras = {}, emit = client => client.emit('pay', {}), isGone }) {
   const cluster = createAppCluster();
   const shop = await startApp(cluster, 'shop');
   const billing = await startApp(cluster, 'billing', [
@@ -29,7 +23,7 @@ async function observe({
     return instances.map(({ node }) => ({
       uptimeMs,
       instance: node.instance,
-      statistics: asReported(node.statistics()),
+      statistics: node.statistics(),
     }));
   };
   const [first, last] = [await run(12), await run(4)];
@@ -48,16 +42,6 @@ const toService = (service, pattern, options?) => client => client.forService(se
 const withKey = keyOf => (client, i) => client.emit('pay', new GwyhRecordBuilder({}).setKey(keyOf(i)).build());
 const taking = ms => cluster => cluster.sleep(ms);
 const BUSY_KEY = { work: taking(500), emit: withKey(() => 'c-7') };
-
-/** Release 0.6.0 counts the events that wait for their key as `waiting`. */
-const asRelease060 = ({ deliveries, ...statistics }) => ({
-  ...statistics,
-  deliveries: deliveries?.map(({ waitingForKey = 0, ...row }) => ({
-    ...row,
-    busiestKey: undefined,
-    waiting: row.waiting + waitingForKey,
-  })),
-});
 
 it.each([
   ['nothing', {}, {}],
@@ -88,7 +72,6 @@ it.each([
     { billing: ['too few workers for pay', '1 behind'] },
   ],
   ['one busy key', BUSY_KEY, { billing: ['busy key "c-7" for pay'], shop: ['backlog of pay'] }],
-  ['one busy key of release 0.6.0', { ...BUSY_KEY, asReported: asRelease060 }, { shop: ['backlog of pay'] }],
   [
     'a busy key among others that keep up',
     { work: taking(1_000), extras: { concurrency: 10 }, emit: withKey(i => (i % 4 ? 'c-7' : i)) },

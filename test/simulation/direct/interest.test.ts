@@ -46,14 +46,14 @@ describe('an event', () => {
     expect(emitter.warnings).toEqual([expect.stringMatching(/"cart.get" reached nobody.*@MessagePattern/)]);
   });
 
-  it('is gossiped while a member of an earlier release may want it', async () => {
+  it('is gossiped while a member without a known interest may want it', async () => {
     const hosts = createSwitch();
     const emitter = await addHost(hosts);
-    const old = await addHost(hosts, { a: null }, { isGossipOnly: true });
+    const unknown = await addHost(hosts, { a: null }, { isGossipOnly: true });
     await joinAll(hosts);
     await emitter.emit('a');
     await hosts.pass(100);
-    expect([old.ids(), segmentsOf(hosts)]).toEqual([[0], 1]);
+    expect([unknown.ids(), segmentsOf(hosts)]).toEqual([[0], 1]);
   });
 
   it('that is too large for one listener is reported there, and only there', async () => {

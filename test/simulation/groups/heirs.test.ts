@@ -249,7 +249,7 @@ describe('the dead letter of a job that was handed over', () => {
     expect([stored(lab.all[0]), stored(heir)]).toEqual([numbers(3), []]);
   });
 
-  it('arrives if the emitter did not announce a method, as up to release 0.7.0', async () => {
+  it('arrives if the emitter did not announce a method', async () => {
     const lab = await start(1);
     const heir = lab.shop;
     lab.shop = await addShop(lab, { hasDeadLetters: false });

@@ -6,9 +6,6 @@ import { COLUMNS, JOBS, ROWS, runCell } from './stopping-table.js';
 /**
  * How many jobs may neither run nor become dead letters. The columns are jobs of 0.1, 2 and 5 s with a kill after 5 s,
  * then after 10 s, and then after 30 s. The other rows lose none.
- *
- * Releases 0.8.0 and 0.9.0 lose at least as many, except in "between the workers, shop stores, no keys" with a kill
- * after 5 s, where 0.8.0 loses 3 and 7.
  */
 const MAX_LOST = {
   'the emitter stops first, shop stores, keys': [0, 14, 16, 0, 8, 14, 0, 0, 10],

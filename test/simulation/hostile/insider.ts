@@ -40,7 +40,8 @@ export class Insider {
           zone: 'insider',
           incarnation: network.wallClock(),
           advertised: undefined,
-          capabilities: 0,
+          isObserver: false,
+          usesBridges: false,
         }),
     });
     network.listen(this.endpoint, (from, datagram) => {

@@ -14,9 +14,9 @@ import {
   startMesh,
 } from './scenarios.js';
 
-/** What `datagramsPerEvent()` gives for release 0.4.0 on a LAN, by the ms between events, and `idleBytes()` for 0.3.0, by size. */
-const RELEASED_DATAGRAMS = { 5: 5.34, 100: 7.76, 250: 10.44, 1_000: 11.87, 5_000: 24.97 };
-const RELEASED_IDLE_BYTES = { 6: 139, 30: 175 };
+/** The baselines for `datagramsPerEvent()` on a LAN, by the ms between events, and for `idleBytes()`, by size. */
+const BASELINE_DATAGRAMS = { 5: 5.34, 100: 7.76, 250: 10.44, 1_000: 11.87, 5_000: 24.97 };
+const BASELINE_IDLE_BYTES = { 6: 139, 30: 175 };
 
 const product = (first, ...rest) =>
   first.flatMap(value => (rest.length > 0 ? product(...rest) : [[]]).map(row => [value, ...row]));
@@ -114,12 +114,12 @@ export function testPaths(seeds: number[], isFull: boolean) {
     it.each(isFull ? product([5, 100, 250, 1_000, 5_000], ['lan', 'metro']) : [[100, 'metro']])(
       'an event every %i ms on clean paths costs few datagrams (%s)',
       async (gapMs, layout) => {
-        expect(await datagramsPerEvent(seed, layout, gapMs)).toBeLessThan(1.1 * RELEASED_DATAGRAMS[gapMs]);
+        expect(await datagramsPerEvent(seed, layout, gapMs)).toBeLessThan(1.1 * BASELINE_DATAGRAMS[gapMs]);
       },
     );
 
     it.each(isFull ? [6, 30] : [6])('%i idle members send few bytes', async size => {
-      expect(await idleBytes(seed, size)).toBeLessThan(RELEASED_IDLE_BYTES[size]);
+      expect(await idleBytes(seed, size)).toBeLessThan(BASELINE_IDLE_BYTES[size]);
     });
   });
 }

@@ -130,19 +130,6 @@ describe('a member that the closing emitter has not heard of', () => {
     },
   );
 
-  it('gets a referral whose positions cover every topic', async () => {
-    const fleet = await startSettled(12);
-    const emitter = fleet.members.at(-1);
-    const newcomer = await joinUnnoticed(fleet, emitter);
-    await emit(fleet, emitter, 20, n => `invoice.${n}`);
-    const referrals = vi.spyOn(newcomer.node['running'].messaging.events.farewells, 'receiveReferral');
-    await close(fleet, emitter);
-    await fleet.cluster.pass(1_000);
-    // An earlier release reads only these. A position without a pattern concerns every listener.
-    const patterns = referrals.mock.calls[0][0].positions.map(({ topic }) => topic.pattern);
-    expect(patterns).toEqual(['invoice.19', 'invoice.18', 'invoice.17', 'invoice.16', undefined]);
-  });
-
   it.each([
     [1, 100, 0],
     [2, 0, 1],

@@ -20,6 +20,10 @@ export function idOf(number: number): NodeId {
   return number.toString(16).padStart(8, '0').padEnd(32, '0');
 }
 
+export function observerIdOf(number: number): NodeId {
+  return idOf(number).slice(0, 24).padEnd(32, 'f');
+}
+
 export function endpointOf(number: number): Endpoint {
   return { address: `10.0.${number >> 8}.${number & 255}`, port: 6969 };
 }
@@ -80,9 +84,16 @@ export class EngineLab {
   /** Adds a peer with a session, optionally as a link. */
   meet(
     number: number,
-    { now = 0, zone = 'here', isSubscriber = false, endpoint = endpointOf(number), answeredAfterMs = 0 } = {},
+    {
+      now = 0,
+      zone = 'here',
+      isSubscriber = false,
+      id = idOf(number),
+      endpoint = endpointOf(number),
+      answeredAfterMs = 0,
+    } = {},
   ): Peer {
-    const session = this.session(idOf(number), now, 'initiator', answeredAfterMs);
+    const session = this.session(id, now, 'initiator', answeredAfterMs);
     const peer = this.peers.attach(session, endpoint, zone, now);
     peer.roles.isSubscriber = isSubscriber;
     this.peers.refreshLink(peer);

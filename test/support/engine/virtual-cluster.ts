@@ -113,7 +113,7 @@ export class VirtualCluster {
     const node = new VirtualNode(
       this.network,
       {
-        id: randomNodeId(random.fill),
+        id: randomNodeId(random.fill, engine.isObserver),
         zone: 'default',
         keyring: this.keyring,
         bound: () => undefined,

@@ -90,7 +90,6 @@ function createTransfer() {
   const link = {
     ask: vi.fn<(...args) => unknown>(),
     tell: vi.fn<(...args) => unknown>(),
-    hasOnlyCurrentServers: vi.fn<(...args) => unknown>(),
     errors: { add: vi.fn<(...args) => unknown>() },
   };
   const imported = [];
@@ -132,18 +131,6 @@ describe('a handover', () => {
     expect([0, 1, 1].map(ms => (clock.advance(ms), imported.length))).toEqual([0, 0, 2]);
     transfer.finishImports();
     expect(imported).toEqual(['a..', 'b', 'c...']);
-  });
-
-  it('has chunks only while every member is known to read them', async () => {
-    const { node, link, transfer } = createTransfer();
-    const verdicts = [transfer.canSendChunks];
-    for (const check of [async () => false, () => Promise.reject(new Error()), async () => true]) {
-      link.hasOnlyCurrentServers.mockImplementation(check);
-      await transfer.checkServers();
-      verdicts.push(transfer.canSendChunks);
-    }
-    node.members = () => [{ id: 'a' }, { id: 'new' }];
-    expect([...verdicts, transfer.canSendChunks]).toEqual([false, false, false, true, false]);
   });
 });
 

@@ -11,7 +11,15 @@ function report(name, status = {}, { zone = 'east', skewMs = { min: -1, max: 1 }
     answer: 'ok',
     advertised: [],
     skewMs,
-    status: { keyFingerprints: ['k1'], links: [], metrics: {}, uptimeMs: 1_000, ...status, settings },
+    status: {
+      keyFingerprints: ['k1'],
+      links: [],
+      metrics: {},
+      statistics: { patterns: [] },
+      uptimeMs: 1_000,
+      ...status,
+      settings,
+    },
   };
 }
 
@@ -21,13 +29,9 @@ const linesOf = (check, reports) =>
     .filter(finding => finding.check === check)
     .map(({ level, message }) => `${level}: ${message}`);
 
-it('members without a status are named by their cause, and nothing is compared', () => {
-  const reports = [
-    { member: { address: 'a' }, answer: 'unsupported' },
-    { member: { address: 'b', service: 'shop', host: 'pod' }, answer: 'unreachable' },
-  ];
+it('members without a status are named, and nothing is compared', () => {
+  const reports = [{ member: { address: 'b', service: 'shop', host: 'pod' }, answer: 'unreachable' }];
   expect(checkStatuses(reports)).toMatchObject([
-    { check: 'versions', level: 'warn', message: 'Older version, no status: a.' },
     { check: 'reachability', level: 'warn', message: expect.stringMatching(/^No status from b \(shop on pod\), so/) },
   ]);
 });
@@ -36,8 +40,8 @@ it.each([
   [8, '0, 1, 2, 3, 4, 5, 6, 7'],
   [11, '0, 1, 2, 3, 4, 5, 6, 7 and 3 more'],
 ])('of %i members, a finding lists %s', (length, list) => {
-  const reports = Array.from({ length }, (_, i) => ({ member: { address: String(i) }, answer: 'unsupported' }));
-  expect(linesOf('versions', reports)).toEqual([`warn: Older version, no status: ${list}.`]);
+  const reports = Array.from({ length }, (_, i) => ({ member: { address: String(i) }, answer: 'unreachable' }));
+  expect(linesOf('reachability', reports)).toEqual([expect.stringContaining(`warn: No status from ${list}, so`)]);
 });
 
 it.each([
@@ -163,7 +167,6 @@ describe('the copies of an event between zones', () => {
     ['they listen with a wildcard', { handled: { pattern: '*', wildcards: true } }],
     ['the event is emitted six times a minute', { uptimeMs: 120_000, sent: { count: 12 } }],
     ['gossip uses eight links', GOSSIP],
-    ['gossip uses eight links of a member without statistics', { ...GOSSIP, statistics: undefined }],
   ])('draw a warning if %s', (_, setup) => {
     expect(linesOf('zones', crossing(setup))).toEqual([
       'warn: Many copies of an event can cross between distant zones: 8 from "east" to "west".',

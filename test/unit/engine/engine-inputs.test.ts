@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { nodeIdToBytes } from '../../../lib/engine/base/node-id.js';
 import { GwyhEngine, Keyring } from '../../../lib/engine/index.js';
 import { Frame } from '../../../lib/engine/wire/frame.js';
-import { Capability } from '../../../lib/engine/wire/hello-payload.js';
 import { endpointOf, engineOptions, idOf } from '../../support/engine/engine-lab.js';
 import { pack, sendRaw, startPair } from '../../support/engine/insider.js';
 import { startCluster, VirtualCluster } from '../../support/engine/virtual-cluster.js';
@@ -142,15 +141,14 @@ describe('a lone engine', () => {
 
 describe('an engine with a peer', () => {
   it.each([
-    [{}, ['positions', 'batches', 'flow', 'markers']],
-    [{ strategy: 'prefer-local' }, ['positions', 'batches', 'flow', 'markers', 'bridges']],
-    [{ isObserver: true }, ['observer']],
-  ])('with %j announces unicast and %j', (options, names) => {
+    [{}, { isObserver: false, usesBridges: false }],
+    [{ strategy: 'prefer-local' }, { isObserver: false, usesBridges: true }],
+    [{ isObserver: true }, { isObserver: true, usesBridges: false }],
+  ])('with %j announces %j', (options, announced) => {
     const cluster = new VirtualCluster(NEAR);
     const [first, second] = [cluster.add(), cluster.add(options)];
     cluster.advance(100);
-    const announced = Object.keys(Capability).filter(name => first.engine.peer(second.id).supports(Capability[name]));
-    expect(new Set(announced)).toEqual(new Set(['unicast', 'fragments', 'relay', ...names]));
+    expect(first.engine.peer(second.id)).toMatchObject(announced);
     const isMember = !options.isObserver;
     expect([first.engine.hasLink, first.engine.expectsPeers(100)]).toEqual([isMember, isMember]);
   });
@@ -223,19 +221,6 @@ describe('an engine with a peer', () => {
     sendRaw(first, second, pack([99]));
     second.inject(ELSEWHERE, late[0]);
     expect(second.engine.peer(first.id).address.isValidating(cluster.network.now())).toBe(false);
-  });
-
-  it('skips broadcasts as an observer, even malformed ones', () => {
-    const cluster = new VirtualCluster(NEAR);
-    const [first, observer] = [cluster.add(), cluster.add({ isObserver: true })];
-    cluster.advance(100);
-    sendRaw(
-      first,
-      observer,
-      pack([Frame.segment, 1, nodeIdToBytes(first.id), 2 ** 50, 1, 0, 1, Uint8Array.of(1)], [Frame.poll]),
-    );
-    cluster.advance(10);
-    expect([observer.arrivals, observer.engine.metrics()['drop.malformed']]).toEqual([[], 0]);
   });
 
   it.each([
@@ -514,14 +499,11 @@ describe('a member', () => {
     expect(node.engine.peer(suspect.id).heartbeat.sentAt).toBe(node.now);
   });
 
-  it('that is an observer is remembered as one, and is no feed', () => {
+  it('that is an observer is no feed', () => {
     const cluster = new VirtualCluster(NEAR);
     const [first, observer] = [cluster.add(), cluster.add({ isObserver: true })];
     cluster.advance(100);
-    expect([first.engine.member(observer.id).history.isObserver, first.engine.peer(observer.id).roles.isFeed]).toEqual([
-      true,
-      false,
-    ]);
+    expect(first.engine.peer(observer.id).roles.isFeed).toBe(false);
   });
 
   it('has its round trip remembered from the heartbeats', () => {

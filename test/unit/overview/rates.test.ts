@@ -5,8 +5,7 @@ import { delivery, emits, handles, sends, statusOf } from './observations.js';
 
 const growthOf = (before, after) => ratesBetween(statusOf(3_000, [before]), statusOf(5_000, [after]))[0];
 
-it('there are no rates without statistics, or before time has passed', () => {
-  expect(ratesBetween({ uptimeMs: 0 }, statusOf(1_000, []))).toBeUndefined();
+it('there are no rates before time has passed', () => {
   expect(ratesBetween(statusOf(1_000, []), statusOf(1_000, []))).toBeUndefined();
 });
 

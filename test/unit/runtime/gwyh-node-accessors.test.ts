@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { expect, it, vi } from 'vitest';
-import { GwyhInspector, GwyhNode } from '../../../lib/runtime/index.js';
+import { GwyhInspector } from '../../../lib/runtime/index.js';
 import { internalsOf } from '../../../lib/runtime/node-internals.js';
 import { bytes, KEYS, NodeCluster } from '../../support/nodes/node-cluster.js';
 
@@ -84,26 +84,6 @@ it("a broadcast on a channel starts the node, and fails with the start's error",
     outcomes.push(await cluster.outcome(cluster.create({ bind }).channel('a').broadcast(bytes())));
   await cluster.pass(1_000);
   expect([outcomes.map(error => error?.name), heard.mock.calls.length]).toEqual([[undefined, 'GwyhBindError'], 1]);
-});
-
-it("events pass through a subclass's broadcast(), and are counted only if it passes them on", async () => {
-  class Filtering extends GwyhNode {
-    async broadcast(payload, options) {
-      if (payload.length > 0) await super.broadcast(payload, options);
-    }
-  }
-  const cluster = new NodeCluster(1, { createNode: options => new Filtering(options) });
-  const [heard, grouped] = [vi.fn<() => void>(), vi.fn<() => unknown>(() => true)];
-  const [sender] = await cluster.add(2, (node, i) => {
-    if (i === 0) return;
-    node.onBroadcast(heard);
-    internalsOf(node).joinGroups([{ group: 'g', pattern: 'a', wildcards: false, attempts: 1 }], grouped);
-  });
-  for (const payload of ['', 'x']) void internalsOf(sender).emitEvent('a', bytes(payload));
-  void sender.broadcast(bytes('y'));
-  await cluster.pass(100);
-  expect([heard.mock.calls.length, grouped.mock.calls.length]).toEqual([2, 1]);
-  expect(sender.statistics().patterns).toMatchObject([{ pattern: 'a', count: 1, broadcasts: 1 }]);
 });
 
 it('a status has the times, settings and setup warnings of its node, and the last eight probes', async () => {

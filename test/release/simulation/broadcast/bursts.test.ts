@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { startCluster, type VirtualCluster } from '../../../support/engine/virtual-cluster.js';
 
 const EVENTS = 5_000;
@@ -50,10 +49,7 @@ describe('a burst after idle on a LAN', () => {
     expect(others.map(node => node.arrivals.length)).toEqual([500, 500, 500]);
   });
 
-  it('is sent as plain segments to peers that do not support batches', () => {
-    const cluster = idleLan(3, 1);
-    for (const { engine } of cluster.nodes) for (const peer of engine.links) peer.capabilities &= ~Capability.batches;
-    expect(burst(cluster).cost).toBeGreaterThan(1.35);
+  it('costs little more than its payload', () => {
     expect(burst(idleLan(3, 1)).cost).toBeLessThan(1.2);
   });
 });

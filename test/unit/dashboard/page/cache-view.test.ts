@@ -46,14 +46,14 @@ it('lists each cache with its problems, its figures and its most frequent flushe
 it('lists the replicas with their problems or their state, and their last flush', async () => {
   const flushed = { flushes: { gap: 2 }, lastFlush: { agoMs: 180_000, reason: 'gap', entries: 1_500 } };
   const problems = [warn('wrong cache entries'), warn('cache behind')];
-  const states = ['current', 'behind', 'partitioned', 'silent', 'down', 'older version', 'unknown'];
+  const states = ['current', 'behind', 'partitioned', 'silent', 'down', 'unknown'];
   const first = replica('a', 'current', { ...flushed, problems, entries: 7, figures: FIGURES });
   await open(cache('shop', { replicas: [first, ...states.map(state => replica(state, state))] }));
   expect(cells('#cache-replicas tr').slice(0, 2)).toEqual([
     ['a', 'wrong cache entries\ncache behind', '90 %', '7', '50', '5', '3', '2 gap', '3 min ago: gap, 1.5K dropped'],
     ['current', 'current', ...Array(7).fill('–')],
   ]);
-  expect(attributes('#cache-replicas tr', 'data-level').join(' ')).toBe('warn ok ok warn warn fail unknown unknown');
+  expect(attributes('#cache-replicas tr', 'data-level').join(' ')).toBe('warn ok ok warn warn fail unknown');
 });
 
 it('shows the first cache until the user selects a row, or follows the link of a service', async () => {
@@ -85,8 +85,6 @@ it('mentions checks, unshared loads and missing figures only if there are some',
     'Unshared loads: 3 class, 1 size',
     'The figures of 1 of 2 replicas are missing.',
   ]);
-  await page.show({ caches: [cache('shop', { replicas: [...replicas, replica('c', 'older version')] })] });
-  expect(notes()[2]).toBe('The figures of 2 of 3 replicas are missing. Releases before 0.8.0 do not report them.');
 });
 
 it('charts fetches beside the loads once the history has some', async () => {

@@ -103,7 +103,7 @@ describe('the selected member', () => {
     expect([text('#name'), text('#about'), find('#send-probe').disabled]).toEqual(['No members', '', true]);
     find('#actions').click();
     expect([page.fetch.mock.calls.length, text('#outcome')]).toEqual([1, '']);
-    await page.show({ members: [member('a', { problem: 'older version' })] });
+    await page.show({ members: [member('a', { problem: 'no answer' })] });
     expect(find('#send-probe').disabled).toBe(true);
     await page.show({ members: named('a') });
     page.fetch.mockResolvedValueOnce({ text: async () => '' });
@@ -129,7 +129,7 @@ describe('the selected member', () => {
   });
 });
 
-it('a probe counts the members that it reached, among those that it could reach and that can report', async () => {
+it('a probe counts the members that it reached, among those that it could reach', async () => {
   const page = await open(named('a', 'b'));
   expect(text('#probe')).toBe('Send a probe to see the path that gossip takes.');
   await page.show({ members: named('a', 'b'), probeOrigin: 'gone' });
@@ -141,10 +141,9 @@ it('a probe counts the members that it reached, among those that it could reach 
     member('missed', { state: 'suspect' }),
     member('crashed', { state: 'down' }),
     member('newcomer', { isProbeTarget: false }),
-    member('old', { problem: 'older version' }),
   ];
   await page.show({ members, probeOrigin: 'origin' });
-  expect(text('#probe')).toBe('Probe from origin reached 2 of 3 within 2 hops. 1 older member cannot report.');
+  expect(text('#probe')).toBe('Probe from origin reached 2 of 3 within 2 hops.');
 });
 
 const describeAll = elements =>

@@ -7,16 +7,9 @@ import {
 import type { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { frameReader, framesTo } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
-import { BOOT, BroadcastLab, ORIGIN, takeFrom } from './broadcast-lab.js';
-
-function link(lab: BroadcastLab, number: number, roundTripMs?: number): Peer {
-  const peer = lab.link(number, roundTripMs);
-  lab.peers.setCapabilities(peer, Capability.batches);
-  return peer;
-}
+import { BOOT, BroadcastLab, ORIGIN } from './broadcast-lab.js';
 
 const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
@@ -40,7 +33,7 @@ const shapes = (peer: Peer) =>
 describe('messages that are broadcast together', () => {
   it('fill batches, and a remainder of one is a segment', () => {
     const lab = new BroadcastLab();
-    const peer = link(lab, 1);
+    const peer = lab.link(1);
     for (let i = 0; i < 23; i++) lab.dissemination.broadcast(new Uint8Array(100), undefined, 0);
     lab.dissemination.sendPending(0);
     expect(shapes(peer)).toEqual([
@@ -53,7 +46,7 @@ describe('messages that are broadcast together', () => {
 
   it('share a batch only if their zones are equal', () => {
     const lab = new BroadcastLab();
-    const peer = link(lab, 1);
+    const peer = lab.link(1);
     for (const zones of [['a'], ['a'], ['b'], ['b', 'a'], undefined, undefined]) {
       lab.dissemination.broadcast(new Uint8Array(1), zones, 0);
     }
@@ -71,37 +64,38 @@ describe('messages that are broadcast together', () => {
     const peer = lab.link(1);
     for (const bytes of [1, 1, 2_000, 1, 1]) lab.dissemination.broadcast(new Uint8Array(bytes), undefined, 0);
     lab.dissemination.sendPending(0);
-    expect(takeFrom(peer).segments.toSorted()).toEqual(range(1, 6));
+    expect(shapes(peer).filter(([type]) => type === Frame.batch)).toEqual([
+      [Frame.batch, 1, 2],
+      [Frame.batch, 5, 2],
+    ]);
+    expect(lab.context.counters.segmentsSent).toBe(6);
   });
 });
 
 describe('a received batch', () => {
-  it('is delivered message by message, and forwarded whole only to peers that support it', () => {
+  it('is delivered message by message, and forwarded whole', () => {
     const lab = new BroadcastLab();
-    const [from, current, released] = [link(lab, 1), link(lab, 2), lab.link(3)];
+    const [from, to] = [lab.link(1), lab.link(2)];
     receive(lab, from, 1, 3);
     expect(delivered(lab)).toEqual(range(1, 3).map(sequence => [sequence, sequence]));
-    expect(shapes(current)).toEqual([[Frame.batch, 1, 3]]);
-    expect(framesTo(released)).toEqual(
-      range(1, 3).map(sequence => [Frame.segment, 2, ORIGIN, BOOT, sequence, 0, 1, Uint8Array.of(sequence)]),
-    );
+    expect(shapes(to)).toEqual([[Frame.batch, 1, 3]]);
   });
 
   it('delivers each message once, and forwards only those that are new', () => {
     const lab = new BroadcastLab();
-    const [from, to] = [link(lab, 1), link(lab, 2)];
+    const [from, to] = [lab.link(1), lab.link(2)];
     receive(lab, from, 3, 4);
     framesTo(to);
     receive(lab, from, 1, 6);
     receive(lab, from, 2, 5);
     expect(delivered(lab)).toEqual([1, 2, 3, 4, 5, 6].map(sequence => [sequence, sequence]));
-    expect(takeFrom(to).segments).toEqual([1, 2, 5, 6]);
+    expect(shapes(to).flatMap(([, first, count]) => range(first, first + count - 1))).toEqual([1, 2, 5, 6]);
     expect(lab.context.counters.segmentsDuplicate).toBe(6);
   });
 
   it('is retransmitted in the parts that a NACK names', () => {
     const lab = new BroadcastLab();
-    const [from, to] = [link(lab, 1), link(lab, 2)];
+    const [from, to] = [lab.link(1), lab.link(2)];
     for (let first = 1; first < 200; first += 40) receive(lab, from, first, first + 39);
     framesTo(to);
     const { reader, length } = frameReader([Frame.nack, ORIGIN, BOOT, 1, 1, 39, 4, 200, 2]);
@@ -114,7 +108,7 @@ describe('a received batch', () => {
 
 function isExpected(roundTripMs: number, afterMs: number): boolean {
   const lab = new BroadcastLab();
-  const [origin, forwarder] = [link(lab, 0x77, roundTripMs), link(lab, 2)];
+  const [origin, forwarder] = [lab.link(0x77, roundTripMs), lab.link(2)];
   receive(lab, origin, 1, 50);
   lab.ihave(forwarder, 500, afterMs);
   return lab.stream()!.window.hasGap;
@@ -127,7 +121,7 @@ describe("an IHAVE that is ahead of the origin's burst", () => {
 
   it("opens one when the origin's link stays behind", () => {
     const lab = new BroadcastLab();
-    const [origin, forwarder] = [link(lab, 0x77, 1), link(lab, 2)];
+    const [origin, forwarder] = [lab.link(0x77, 1), lab.link(2)];
     const gaps = range(0, MAX_DIRECT_LAG_MS / 10).map(step => {
       receive(lab, origin, 50 * step + 1, 50 * step + 50, 10 * step);
       lab.ihave(forwarder, 10_000 + step, 10 * step);

@@ -10,9 +10,7 @@ import { GossipLab, ORIGIN_ID } from '../broadcast/gossip-lab.js';
 export const loadOf = (fields = {}) => ({
   utilization: 0,
   waiting: 0,
-  waitingSegments: 0,
   room: Infinity,
-  handled: 0,
   ...fields,
 });
 

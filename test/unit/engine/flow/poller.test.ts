@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { idOf } from '../../../support/engine/engine-lab.js';
 import { SELF_ID, sentTo } from '../broadcast/gossip-lab.js';
 import { FlowLab, pollsTo } from './flow-lab.js';
@@ -69,15 +68,12 @@ describe('an origin polls', () => {
     expect(pollsTo(link)).toEqual([]);
   });
 
-  it('only links that know flow control, and of the border links only its bridge', () => {
+  it('of the border links only its bridge', () => {
     start({ strategy: 'hub-and-spoke' });
-    const others = [
-      lab.link(2, { lacks: Capability.flow }),
-      ...[1, 2, 0].map(bridge => lab.link(3 + bridge, { zone: 'far', bridge })),
-    ];
+    const others = [1, 2, 0].map(bridge => lab.link(3 + bridge, { zone: 'far', bridge }));
     lab.withZones();
     pollNow();
-    expect([link, ...others].map(peer => pollsTo(peer).length)).toEqual([1, 0, 1, 0, 0]);
+    expect([link, ...others].map(peer => pollsTo(peer).length)).toEqual([1, 1, 0, 0]);
   });
 });
 

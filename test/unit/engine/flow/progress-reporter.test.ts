@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
 import { ForwardingMode, Frame } from '../../../../lib/engine/wire/frame.js';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { frameReader, idOf } from '../../../support/engine/engine-lab.js';
 import { ORIGIN } from '../broadcast/broadcast-lab.js';
 import { ORIGIN_ID, ORIGIN_NUMBER, SELF, SELF_ID, silence } from '../broadcast/gossip-lab.js';
@@ -35,17 +34,11 @@ const answersToRoundOneAfter = ms => {
 
 describe('a poll', () => {
   it('is passed on to other subscribers once per round, with what this node holds', () => {
-    const others = [
-      lab.link(2),
-      lab.link(3, { isFeed: true }),
-      lab.link(4, { lacks: Capability.flow }),
-      lab.link(ORIGIN_NUMBER),
-    ];
+    const others = [lab.link(2), lab.link(3, { isFeed: true }), lab.link(ORIGIN_NUMBER)];
     for (const round of [2, 2, 1]) lab.poll(source, 9, { round });
     expect([source, ...others].map(pollsTo)).toEqual([
       [],
       [{ origin: ORIGIN_ID, round: 2, sequence: 9, held: 1, leftBehind: [] }],
-      [],
       [],
       [],
     ]);
@@ -253,7 +246,7 @@ describe('another listener’s report', () => {
     expect(ways()).toEqual([0, 1, 0]);
     lab.peers.remove(parent);
     expect(ways()).toEqual([0, 0, 1]);
-    lab.peers.setCapabilities(source, 0);
+    lab.peers.remove(source);
     expect(ways()).toEqual([0, 0, 0]);
   });
 

@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { RecentRate } from '../../../../lib/engine/flow/recent-rate.js';
 import { StreamProgress } from '../../../../lib/engine/flow/stream-progress.js';
 import { GossipLab, ORIGIN_NUMBER } from '../broadcast/gossip-lab.js';
 import { loadOf } from './flow-lab.js';
@@ -91,8 +90,7 @@ describe('a report', () => {
     expect(sampleAfter(1).report()).toMatchObject({
       settled: 10,
       arrived: 13,
-      limit: Infinity,
-      eventLimit: Infinity,
+      isFull: false,
       handlers: undefined,
     });
   });
@@ -107,64 +105,17 @@ describe('a report', () => {
     other.segment(other.link(1), 50);
     progress = new StreamProgress(other.stream, undefined, 0);
     other.stream.window.expectFrom(41);
-    expect(sampleAfter(1).report()).toMatchObject({ settled: 40, arrived: 50, done: 0 });
+    expect(sampleAfter(1).report()).toMatchObject({ settled: 40, arrived: 50 });
   });
 
   it.each([
-    [{ room: 5 }, { eventLimit: 15, handlers: [0, 5], isBusy: false, isHandling: false }],
+    [{ room: 5 }, { handlers: [0, 5], isBusy: false, isFull: false }],
     [
-      { room: 5, waiting: 2, waitingSegments: 6 },
-      { eventLimit: 25, handlers: [2, 5], isBusy: true, isHandling: true },
+      { room: 5, waiting: 2 },
+      { handlers: [2, 5], isBusy: true, isFull: false },
     ],
-    [{ room: 5, isFull: true }, { eventLimit: 0 }],
+    [{ room: 5, isFull: true }, { isFull: true }],
   ])('turns the handler load %j into %j', (load, report) => {
     expect(sampleAfter(1, load).report()).toMatchObject(report);
-  });
-
-  it.each([
-    [5, false],
-    [6, true],
-  ])('after %i of 10 events had a handler says that the listener handles them: %s', (handled, isHandling) => {
-    progress = new StreamProgress(lab.stream, loadOf({ handled: 100 }), 0);
-    lab.segments(source, 11, 20);
-    expect(sampleAfter(1, { handled: 100 + handled }).report().isHandling).toBe(isHandling);
-  });
-
-  it.each([
-    [0, 50],
-    [0.8, 80],
-  ])('counts half of the sample in which the link caught up, or the handlers’ share of %d', (utilization, busyMs) => {
-    progress.polled(20);
-    lab.segments(source, 11, 20);
-    expect(sampleAfter(100, { utilization }).report()).toMatchObject({ busyMs, done: 10 });
-  });
-
-  it('counts neither skipped sequences nor waiting events as done', () => {
-    lab.marker(source, 11, 5, ['east']);
-    lab.segments(source, 16, 25);
-    expect(sampleAfter(0, { waitingSegments: 4 }).report().done).toBe(6);
-    lab.segment(source, 26);
-    expect(sampleAfter(0, { waitingSegments: 1 }).report().done).toBe(10);
-  });
-});
-
-describe('a recent rate', () => {
-  it.each([
-    ['fades by a factor of e in 2 s', 0, [2_000, 0, 0], 1 / Math.E],
-    ['keeps the given amount of work through idle time', 8, [60_000, 0, 0], 8 / 20],
-    ['does not grow to that amount', 80, [60_000, 0, 0], 1],
-    ['fades in busy time all the same', 80, [2_000, 2_000, 3], 1 / Math.E],
-  ])('%s', (_, keptDone, [elapsedMs, busyMs, done], kept) => {
-    const rate = new RecentRate(keptDone);
-    rate.add(100, 100, 20);
-    rate.add(elapsedMs, busyMs, done);
-    expect(rate).toMatchObject({ busyMs: expect.closeTo(100 * kept + busyMs), done: expect.closeTo(20 * kept + done) });
-  });
-
-  it('has no negative work, and forgets busy time without work', () => {
-    const rate = new RecentRate(8);
-    rate.add(100, 100, -5);
-    rate.add(2_000, 0, 0);
-    expect(rate).toMatchObject({ busyMs: expect.closeTo(100 / Math.E), done: 0 });
   });
 });

@@ -6,7 +6,14 @@ import { LocalHealth } from '../../../../lib/engine/membership/local-health.js';
 import { Membership } from '../../../../lib/engine/membership/membership.js';
 import { encodeEndpoint } from '../../../../lib/engine/wire/endpoint-codec.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import {
+  EngineLab,
+  endpointOf,
+  frameReader,
+  framesTo,
+  idOf,
+  observerIdOf,
+} from '../../../support/engine/engine-lab.js';
 
 const SELF = 0x80;
 
@@ -22,8 +29,8 @@ beforeEach(() => {
   });
 });
 
-function introduce(numbers, state = 'up') {
-  const recordOf = number => ({ id: idOf(number), incarnation: 1, state, endpoint: endpointOf(number), zone: 'here' });
+function introduce(numbers, state = 'up', toId = idOf) {
+  const recordOf = number => ({ id: toId(number), incarnation: 1, state, endpoint: endpointOf(number), zone: 'here' });
   membership.introduce(
     numbers.map(number => ({ ...recordOf(number), suspectedBy: [idOf(7)] })),
     0,
@@ -67,8 +74,8 @@ describe('a node that leaves', () => {
     const peer = connect(1, { isSubscriber: true });
     peer.roles.isReady = isReady;
     introduce([2], 'suspect');
-    introduce(range(3, 12));
-    memberOf(3).remember({ isObserver: true });
+    introduce([3], 'up', observerIdOf);
+    introduce(range(4, 11));
     membership.leave(now);
     expect(recordsTo(peer)).toEqual(contacts.map(number => [number, 'up']));
   });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AVOID_MS, SELECTION_DELAY_MS } from '../../../../lib/engine/overlay/feeds.js';
 import { chooseZoneFeeds, NO_ZONE_FEEDS, withRequired } from '../../../../lib/engine/overlay/zone-feeds.js';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 import { FeedsLab } from './feeds-lab.js';
 
@@ -174,9 +173,9 @@ function start() {
 
 describe('the predecessor on the ring', () => {
   it('is passed over if it is an observer, and then dialled every 30 s while it has no session', () => {
-    const lab = start();
-    const observer = lab.meet(0x70);
-    lab.peers.setCapabilities(observer, Capability.observer);
+    const lab = new FeedsLab({ strategy: 'uniform' });
+    const observer = lab.meetObserver(0x70);
+    lab.know(0, 0x10);
     lab.meet(0x10, { isSubscriber: true });
     lab.settle(1_000);
     expect([lab.feedNumbers(), lab.peers.get(idOf(0x10)).roles.isRingFeed, lab.dialled]).toEqual([[0x10], true, []]);

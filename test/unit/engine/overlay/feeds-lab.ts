@@ -2,7 +2,7 @@ import type { EngineOptions } from '../../../../lib/engine/context/engine-option
 import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
 import { Feeds } from '../../../../lib/engine/overlay/feeds.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
+import { EngineLab, endpointOf, idOf, observerIdOf } from '../../../support/engine/engine-lab.js';
 
 /** The feeds of one node, whose id is 0x80, without handshakes and heartbeats. */
 export class FeedsLab extends EngineLab {
@@ -45,6 +45,16 @@ export class FeedsLab extends EngineLab {
       this.table.merge({ id: idOf(number), ...record }, now);
     }
     this.feeds.membersChanged(now);
+  }
+
+  /** An observer that is a member, and has a session. */
+  meetObserver(number: number): Peer {
+    const id = observerIdOf(number);
+    this.table.merge({ id, incarnation: 1, state: 'up', endpoint: endpointOf(number), zone: 'here' }, 0);
+    this.feeds.membersChanged(0);
+    const peer = this.meet(number, { id });
+    this.peers.describe(peer, { isObserver: true, usesBridges: false });
+    return peer;
   }
 
   /** Advances time and accepts all pending subscriptions. */

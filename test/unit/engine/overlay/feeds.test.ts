@@ -309,15 +309,14 @@ describe('a peer that was idle for long', () => {
 describe('fallback feeds', () => {
   it('are never observers', () => {
     startFeeds(5);
-    const numbers = Array.from({ length: 12 }, (_, i) => i + 1);
+    const numbers = [1, 2, 3, 4, 5];
     const peers = numbers.map(number => lab.meet(number));
     lab.know(0, ...numbers);
+    for (let number = 6; number <= 12; number++) lab.meetObserver(number);
     lab.settle(100);
     const chosen = lab.feedNumbers();
-    for (const peer of peers) {
-      if (peer.roles.isFeed) Object.assign(peer.heartbeat, { isAnswered: false, pings: 9, firstPingAt: 100 });
-      else Object.defineProperty(peer, 'isObserver', { value: true });
-    }
+    expect(chosen).toHaveLength(5);
+    for (const peer of peers) Object.assign(peer.heartbeat, { isAnswered: false, pings: 9, firstPingAt: 100 });
     feeds.peersChanged(200);
     lab.advanceTo(200);
     expect(lab.feedNumbers()).toEqual(chosen);

@@ -27,7 +27,13 @@ class Side {
   constructor(number: number, keyring?: Keyring) {
     const random = new SeededRandom(number).fill;
     this.endpoint = endpointOf(number);
-    this.hello = { zone: `zone-${number}`, incarnation: number, advertised: undefined, capabilities: 0 };
+    this.hello = {
+      zone: `zone-${number}`,
+      incarnation: number,
+      advertised: undefined,
+      isObserver: false,
+      usesBridges: false,
+    };
     this.lab = new EngineLab({ id: idOf(number), random, ...(keyring === undefined ? {} : { keyring }) });
     this.connectionSetup = new ConnectionSetup(this.lab.context, this.lab.sessions, {
       hello: () => this.hello,

@@ -4,7 +4,6 @@ import { LinkRoles } from '../../../../lib/engine/peers/link-roles.js';
 import { admit } from '../../../../lib/engine/peers/link-limits.js';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { PeerTable } from '../../../../lib/engine/peers/peer-table.js';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 let lab;
@@ -13,9 +12,9 @@ beforeEach(() => {
   lab = new EngineLab();
 });
 
-function link(number, { capabilities = 0, zone = 'here', peers = lab.peers } = {}) {
+function link(number, { isObserver = false, usesBridges = false, zone = 'here', peers = lab.peers } = {}) {
   const peer = peers.attach(lab.session(idOf(number)), endpointOf(number), zone, 0);
-  peers.setCapabilities(peer, capabilities);
+  peers.describe(peer, { isObserver, usesBridges });
   peer.roles.setSubscriber(true, false);
   peers.refreshLink(peer);
   return peer;
@@ -133,7 +132,7 @@ describe('a peer', () => {
 describe('the links', () => {
   it('are summed up in the metrics', () => {
     const [first, second, other] = [link(1), link(2), lab.meet(3)];
-    link(4, { capabilities: Capability.observer });
+    link(4, { isObserver: true });
     for (const { roles } of [first, second]) roles.requestFeed(false);
     first.roles.isFeedActive = true;
     [first, second, other].forEach(({ flow, outbox }, i) => {
@@ -162,47 +161,38 @@ describe('the links', () => {
   });
 
   it.each([
-    [false, 0, 1],
-    [false, Capability.observer, 0],
-    [true, 0, 0],
-  ])(
-    'of an observer (%s) to a peer with the capabilities %i include %i for broadcasts',
-    (isObserver, capabilities, count) => {
-      lab = new EngineLab({ isObserver });
-      let added = 0;
-      const peers = new PeerTable(lab.context, lab.sessions, { linkAdded: () => added++ });
-      peers.refreshLink(link(1, { capabilities, peers }));
-      expect([peers.links.length, peers.broadcastLinks.length, added]).toEqual([1, count, count]);
-    },
-  );
+    [false, false, 1],
+    [false, true, 0],
+    [true, false, 0],
+  ])('of an observer (%s) to an observer (%s) include %i for broadcasts', (isObserver, isPeerObserver, count) => {
+    lab = new EngineLab({ isObserver });
+    let added = 0;
+    const peers = new PeerTable(lab.context, lab.sessions, { linkAdded: () => added++ });
+    peers.refreshLink(link(1, { isObserver: isPeerObserver, peers }));
+    expect([peers.links.length, peers.broadcastLinks.length, added]).toEqual([1, count, count]);
+  });
 
   it('keep their broadcasts when an observer goes', () => {
-    const [observer, member] = [link(1, { capabilities: Capability.observer }), link(2)];
+    const [observer, member] = [link(1, { isObserver: true }), link(2)];
     lab.peers.remove(observer);
     expect(lab.peers.broadcastLinks.map(({ id }) => id)).toEqual([member.id]);
   });
-
-  const ALL = Capability.markers | Capability.bridges;
 
   it.each([
     [{}, true, true],
     [{ isBridged: false }, false, false],
     [{ strategy: 'nearest' }, false, true],
-    [{ remote: Capability.markers }, false, true],
-    [{ local: Capability.bridges }, true, false],
+    [{ usesBridges: false }, false, true],
     [{ localZone: 'third' }, false, true],
     [{ localZone: 'third', bridge: 1 }, true, true],
   ])('to another zone, with %j, are borders: %s, and get markers: %s', (options, isBorder, getsMarkers) => {
-    const { strategy = 'prefer-local', isBridged = true, local = ALL, remote = ALL, localZone, bridge = 0 } = options;
+    const { strategy = 'prefer-local', isBridged = true, usesBridges = true, localZone, bridge = 0 } = options;
     lab = new EngineLab({ strategy });
-    const [near, far] = [
-      link(1, { capabilities: local, zone: localZone }),
-      link(2, { capabilities: remote, zone: 'there' }),
-    ];
+    const [near, far] = [link(1, { usesBridges: true, zone: localZone }), link(2, { usesBridges, zone: 'there' })];
     far.roles.requestBridge(bridge);
     lab.peers.setZones({ hasOtherZones: true, isBridged, isAloneInZone: true });
     expect([far.isBorder, far.getsMarkers]).toEqual([isBorder, getsMarkers]);
-    expect(lab.peers).toMatchObject({ hasOtherZones: true, isAloneInZone: true, sendsMarkers: getsMarkers });
+    expect(lab.peers).toMatchObject({ hasOtherZones: true, isAloneInZone: true });
     expect([near.isBorder, near.getsMarkers]).toEqual(localZone ? [isBorder, getsMarkers] : [false, false]);
   });
 
@@ -219,9 +209,9 @@ describe('the links', () => {
   });
 
   it('have room for eight observers, which take no place from a member', () => {
-    const observers = [1, 2, 3, 4, 5, 6, 7, 8].map(number => link(number, { capabilities: Capability.observer }));
+    const observers = [1, 2, 3, 4, 5, 6, 7, 8].map(number => link(number, { isObserver: true }));
     const [ninth, member] = [lab.meet(9), link(10)];
-    lab.peers.setCapabilities(ninth, Capability.observer);
+    lab.peers.describe(ninth, { isObserver: true, usesBridges: false });
     const admitted = [observers[0], ninth, member].map(peer => admit(idOf(0x80), 2, lab.peers.links, peer, false));
     expect(admitted.map(({ isAdmitted }) => isAdmitted)).toEqual([true, false, true]);
   });

@@ -4,7 +4,6 @@ import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { acceptResponse } from '../../../../lib/engine/peers/path-validation.js';
 import { ReceiverReports } from '../../../../lib/engine/peers/receiver-reports.js';
 import { Transmits } from '../../../../lib/engine/peers/transmits.js';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { EngineLab, endpointOf, frameReader } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
 
@@ -109,8 +108,8 @@ describe('a run', () => {
 describe('a datagram', () => {
   it('is counted by the zone of its peer, unless that is an observer or a stranger', () => {
     const [remote, observer] = [2, 3].map(number => lab.meet(number, { zone: 'there' }));
-    lab.peers.setCapabilities(remote, 0);
-    lab.peers.setCapabilities(observer, Capability.observer);
+    lab.peers.describe(remote, { isObserver: false, usesBridges: false });
+    lab.peers.describe(observer, { isObserver: true, usesBridges: false });
     hellos.push({ to: endpointOf(9), datagram: new Uint8Array(30) });
     [peer, remote, observer].forEach((to, i) => queue([100 * 2 ** i], Priority.control, to));
     transmits.sendAlone(peer, new Uint8Array(26), 0);

@@ -5,9 +5,9 @@ import { RelayFlag, UNICAST_OVERHEAD } from '../../../../lib/engine/wire/unicast
 import { UnicastLab } from '../../../support/engine/unicast-lab.js';
 
 /** A connection with a clock, and one link that can relay. */
-function createConnection({ hasSession = true, canRelay = true, zone = 'here' } = {}) {
+function createConnection({ hasSession = true, zone = 'here' } = {}) {
   const lab = new UnicastLab();
-  const member = hasSession ? lab.connect({ canRelay }) : undefined;
+  const member = hasSession ? lab.connect() : undefined;
   const relay = lab.link(2, { zone });
   const connection = lab.createConnection();
   let now = 0;
@@ -165,12 +165,6 @@ describe('a connection', () => {
     bypass();
     const { direct, relayed } = send(10, { content: 'event', isRestricted: true });
     expect([direct.length, relayed]).toEqual([1, []]);
-  });
-
-  it('sends neither prompt frames nor copies to a release without relays', () => {
-    const { send, wait } = createConnection({ canRelay: false });
-    expect(send(10, { content: 'urgentEvent' }).direct).toMatchObject([{ isPrompt: false }]);
-    expect(wait(3_000).relayed).toEqual([]);
   });
 
   it('retransmits, and sends no copies, when the budget is empty', () => {

@@ -9,7 +9,7 @@ const SIZES = [0, 1, 100, FRAGMENT_BYTES, FRAGMENT_BYTES + 1, 2 * FRAGMENT_BYTES
 const CONTENT = Buffer.from(Array.from({ length: MAX_BODY + 100 }, (_, i) => i % 251));
 
 /** A queue whose stream is parsed as it is written. The body of message `id` starts at that offset of the content. */
-function pipe(mayFragment = true, chunkBytes = 1_200) {
+function pipe(chunkBytes = 1_200) {
   const queue = new MessageQueue();
   const received = [];
   const parser = new MessageParser(MAX_BODY, (_kind, id, body, length) => {
@@ -18,7 +18,7 @@ function pipe(mayFragment = true, chunkBytes = 1_200) {
   });
   function step() {
     const stream = new SendStream(1);
-    queue.writeNext(stream, mayFragment);
+    queue.writeNext(stream);
     while (stream.canSend) parser.push(stream.next(chunkBytes, 0).bytes, 0);
   }
   function flush() {
@@ -32,8 +32,8 @@ function pipe(mayFragment = true, chunkBytes = 1_200) {
 it('delivers each message that was not withdrawn once, intact, and in the order of its lane', () => {
   const actions = fc.array(fc.tuple(fc.nat(7), fc.nat(3), fc.constantFrom(...SIZES), fc.nat(40)), { size: 'medium' });
   const chunkBytes = fc.integer({ min: 500, max: 5_000 });
-  const property = fc.property(actions, fc.boolean(), chunkBytes, (steps, mayFragment, chunk) => {
-    const { queue, received, push, step, flush } = pipe(mayFragment, chunk);
+  const property = fc.property(actions, chunkBytes, (steps, chunk) => {
+    const { queue, received, push, step, flush } = pipe(chunk);
     const sent = [];
     for (const [action, lane, length, n] of steps.slice(0, 50)) {
       if (action < 4) sent.push({ id: sent.length, lane, length, message: push(lane, sent.length, length) });
@@ -51,20 +51,14 @@ it('delivers each message that was not withdrawn once, intact, and in the order 
   fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
-it('lets a smaller message of another lane overtake, unless the peer cannot join fragments', () => {
-  const orders = [true, false].map(mayFragment => {
-    const { push, step, flush } = pipe(mayFragment);
-    push(1, 1, MAX_BODY);
-    step();
-    push(1, 2, 10);
-    push(2, 3, 10_000);
-    push(3, 4, 10);
-    return flush();
-  });
-  expect(orders).toEqual([
-    [4, 3, 1, 2],
-    [1, 2, 3, 4],
-  ]);
+it('lets a smaller message of another lane overtake', () => {
+  const { push, step, flush } = pipe();
+  push(1, 1, MAX_BODY);
+  step();
+  push(1, 2, 10);
+  push(2, 3, 10_000);
+  push(3, 4, 10);
+  expect(flush()).toEqual([4, 3, 1, 2]);
 });
 
 it('withdraws no message that is partly written', () => {
@@ -90,7 +84,7 @@ it('joins no fragments of an abandoned stream with those of the next', () => {
   parser.reset();
   const [queue, stream] = [new MessageQueue(), new SendStream(1)];
   queue.push(1, 1, 2, CONTENT.subarray(2, 9_002));
-  while (!queue.isEmpty) queue.writeNext(stream, true);
+  while (!queue.isEmpty) queue.writeNext(stream);
   parser.push(stream.next(20_000, 0).bytes, 0);
   expect(received).toEqual([{ id: 2, length: 9_000, isIntact: true }]);
 });

@@ -29,19 +29,15 @@ describe('the candidates for a relay', () => {
     expect(createLab().candidates(true)).toEqual([3, 2]);
   });
 
-  it('exclude unresponsive links, and releases without relays', () => {
-    const { lab, links, candidates } = createLab();
-    lab.link(5, { canRelay: false });
+  it('exclude unresponsive links', () => {
+    const { links, candidates } = createLab();
     Object.defineProperty(links[0], 'isUnresponsive', { value: true });
     expect(candidates()).toEqual([3, 4]);
   });
 
-  it.each([
-    ['has departed', lab => lab.zones.delete(MEMBER)],
-    ['runs a release without relays', lab => lab.connect({ canRelay: false })],
-  ])('are none if the member %s', (_, prepare) => {
+  it('are none if the member has departed', () => {
     const { lab, candidates } = createLab();
-    prepare(lab);
+    lab.zones.delete(MEMBER);
     expect(candidates()).toEqual([]);
   });
 });
@@ -94,13 +90,6 @@ describe('a relay', () => {
     const member = lab.connect();
     forward(dial, { now: 9_000 });
     expect([member.outbox.frames, lab.dials]).toEqual([1, [9_000]]);
-  });
-
-  it('passes nothing to a release without relays', () => {
-    const { lab, forward } = createLab();
-    const member = lab.connect({ canRelay: false });
-    forward(0);
-    expect(member.outbox.frames).toBe(0);
   });
 
   it.each([

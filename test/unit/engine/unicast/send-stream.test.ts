@@ -168,7 +168,7 @@ it.each([
 /** The ids of the next writes. A fragment has its size class as id. */
 function write(queue, count) {
   const ids = [];
-  for (let i = 0; i < count; i++) queue.writeNext({ write: (_, id) => ids.push(id) }, true);
+  for (let i = 0; i < count; i++) queue.writeNext({ write: (_, id) => ids.push(id) });
   return ids;
 }
 

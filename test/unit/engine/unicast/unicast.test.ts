@@ -5,13 +5,11 @@ import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
 import { writeHeader } from '../../../../lib/engine/unicast/message-framing.js';
 import { Unicast } from '../../../../lib/engine/unicast/unicast.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
 import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
 import { CREATED_AT, sessionPair } from '../../../support/engine/session-pair.js';
 
 const MEMBER = idOf(1);
-const CURRENT = Capability.unicast | Capability.fragments | Capability.relay;
 
 let lab, table, handshakes, unicast, dials, asked, alone;
 
@@ -36,9 +34,9 @@ function learn(number, { state = 'up', zone = 'there', incarnation = 1 } = {}) {
   table.merge({ id: idOf(number), incarnation, state, endpoint: endpointOf(number), zone, suspectedBy }, 0);
 }
 
-function connect(number, { capabilities = CURRENT, ms = undefined, zone = 'there', ...options } = {}) {
+function connect(number, { ms = undefined, zone = 'there', ...options } = {}) {
   const peer = lab.meet(number, { zone, ...options });
-  lab.peers.setCapabilities(peer, capabilities);
+  lab.peers.describe(peer, { isObserver: false, usesBridges: false });
   if (ms !== undefined) peer.roundTrip.sample(ms, 0);
   return peer;
 }
@@ -125,7 +123,6 @@ describe('an abandoned stream', () => {
   it.each([
     ['is live', () => connect(1), ['silent'], 11],
     ['has no session', () => {}, ['silent'], 11],
-    ['has no unicast', () => connect(1, { capabilities: 0 }), [], 0],
     ['has left', () => learn(1, { state: 'left' }), [], 0],
   ])('of a member that %s is replaced by a probe only if the member can answer that', (_, prepare, expected, bytes) => {
     send();
@@ -354,7 +351,7 @@ describe('early data', () => {
   /** Returns the frame as a datagram under the early keys that both ends have derived from their last session. */
   function sealed(frame) {
     const { initiator, responder } = sessionPair();
-    unicast.early.renew({ id: SENDER, current: initiator, attachedAt: CREATED_AT, supports: () => true });
+    unicast.early.renew({ id: SENDER, current: initiator, attachedAt: CREATED_AT });
     const datagram = Uint8Array.of(...new Uint8Array(24), ...pack(frame));
     responder.deriveEarly().seal(datagram, datagram.length - 24, CREATED_AT);
     return datagram;

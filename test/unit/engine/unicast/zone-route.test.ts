@@ -74,14 +74,11 @@ describe('the route to a member of another zone', () => {
     expect(taken()).toEqual([]);
   });
 
-  it.each([
-    [true, [[1, 0]]],
-    [false, []],
-  ])('ends at a node that has a session with the member, whose release has relays (%s)', (canRelay, next) => {
+  it('ends at a node that has a session with the member', () => {
     lab.link(2);
-    lab.connect({ canRelay });
+    lab.connect();
     route.forward(previous, relayed(5), 0);
-    expect(taken()).toEqual(next);
+    expect(taken()).toEqual([[1, 0]]);
   });
 });
 

@@ -12,8 +12,8 @@ let lab, worker, sequence;
 
 function start(options) {
   [lab, sequence] = [new GroupLab(options), 0];
-  // It is too old to be a witness.
-  worker = lab.addWorker({ ...ONCE, revision: 2 });
+  // It is still starting, and so is no witness.
+  worker = lab.addWorker({ ...ONCE, hasInterest: false });
 }
 beforeEach(() => start());
 
@@ -70,7 +70,7 @@ describe('the dead letter of an adopted event', () => {
     expect([held(), lab.losses.length]).toEqual([0, 1]);
   });
 
-  it.each([0, 1])('of an emitter of an earlier release is kept if its service has an heir (%i)', count => {
+  it.each([0, 1])('of an emitter that stores none is kept if its service has an heir (%i)', count => {
     const emitter = lab.add({ names: null }, { service: 'cron' });
     times(count, () => addHeir());
     fail({ origin: { id: emitter.id, zone: 'eu' }, deadLettersTo: undefined });
@@ -240,7 +240,7 @@ describe('a node that has adopted events', () => {
   });
 
   it('names the emitter until its dead letter has been taken', () => {
-    const emitter = lab.add({ ...HEIR, revision: 2 }, { service: 'cron' });
+    const emitter = lab.add({ ...HEIR, hasInterest: false }, { service: 'cron' });
     const origin = { id: emitter.id, zone: 'eu' };
     adopt();
     adopt({ origin });
@@ -260,7 +260,11 @@ const report = (count, witnesses = [lab.self]) =>
     'groupsAdopted',
     0,
     Buffer.from(
-      JSON.stringify({ witnesses: witnesses.map(({ id }) => id), counts: count > 0 ? [['g', 'a', count]] : [] }),
+      JSON.stringify({
+        witnesses: witnesses.map(({ id }) => id),
+        counts: count > 0 ? [['g', 'a', count]] : [],
+        emitters: [],
+      }),
     ),
   );
 

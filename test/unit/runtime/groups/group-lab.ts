@@ -9,9 +9,9 @@ export const worker = (handling, groups = ['g a', 'g b']) => ({ names: null, gro
 const attempts = [['g', 'a', false, 3]];
 export const ONCE = worker({ adopts: true });
 export const RETRYING = worker({ adopts: true, attempts });
-/** Members of release 0.5.0. */
-export const OLD = worker({});
-export const OLD_RETRYING = worker({ attempts });
+/** Members whose profiles do not offer to adopt events. */
+export const NOT_ADOPTING = worker({});
+export const NOT_ADOPTING_RETRYING = worker({ attempts });
 
 export const sequences = messages => messages.map(({ sequence }) => sequence);
 
@@ -36,9 +36,9 @@ export class GroupLab extends Lab {
     return member;
   }
 
-  addEmitter(registration = HANDS_OVER) {
+  addEmitter() {
     const member = this.add({ names: null });
-    member.send('groupRegister', 0, registration);
+    member.send('groupRegister', 0, HANDS_OVER);
     member.take('groupRegistered');
     return member;
   }

@@ -29,7 +29,7 @@ describe('an event', () => {
   };
   const header = { origin: { id: 'n', zone: 'eu' }, zones: ['eu'], service: 'сервис'.repeat(40), pauseMs: 5 };
 
-  it('survives with its header, and is that of earlier releases without it', () => {
+  it('survives with its header, and is the plain form without it', () => {
     const body = encode(0, { ...message, header });
     expect(decodeWithHeader(body)).toEqual({ ...message, header });
     expect(withoutHeader(body)).toEqual(encode(0, message));

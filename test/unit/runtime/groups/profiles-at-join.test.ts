@@ -13,23 +13,20 @@ beforeEach(() => {
     knowsAllMembers: () => !state.isJoining,
   };
   const directory = {
-    has: id => Number(id.slice(0, 16)) < state.known,
+    has: id => Number(id) < state.known,
     fetchIfUnknown: id => asked.push(id) > 0 && !state.hasGivenUp,
   };
   state.fetchMissingGroups = () => state.lacksGroups;
   profiles = new ProfilesAtJoin({ engine: state, directory, join, scheduler: clock.scheduler }, state);
 });
 
-/** The mark in an id says that the member will have a profile. */
-const membersOf = (count, mark = '67777968') => times(count, i => ({ id: String(i).padStart(16, '0') + mark }));
+const membersOf = count => times(count, i => ({ id: String(i).padStart(16, '0') }));
 
 it.each([
   ['a small cluster is asked at once', { members: membersOf(32), known: 2 }, 0, true, 30],
-  ['old members of a small cluster are asked too', { members: membersOf(2, '') }, 0, true, 2],
   ['a large cluster gets 2 s for gossip', { members: membersOf(40) }, 1_999, true, 0],
   ['gossip may end the wait sooner', { members: membersOf(40), known: 40 }, 0, false, 0],
   ['32 members of a large cluster are asked', { members: membersOf(40) }, 2_000, true, 32],
-  ['old members of a large cluster are not asked', { members: membersOf(40, '') }, 2_000, false, 0],
   ['members that were given up are not awaited', { members: membersOf(2), hasGivenUp: true }, 0, false, 2],
   ['nobody is asked after 5 s', { members: membersOf(2) }, 5_000, false, 0],
   ['nobody is asked before the first event', { members: membersOf(2), hasEmitted: false }, 0, false, 0],

@@ -33,7 +33,7 @@ describe('the parts of a running node hear', () => {
   it.each([
     [
       'of a discarded stream',
-      () => messaging.abandon(other.id, false),
+      () => messaging.abandon(other.id),
       `events.receiver.reportIncomplete messenger.abandon reachability.abandoned client.routesChanged directory.abandoned
        oneWay.abandoned client.abandoned events.sender.sendPending events.sender.audiences.pathChanged
        events.groupReceiver.abandoned events.groupSender.abandoned events.services.wake events.groups.learnAge`,

@@ -67,12 +67,13 @@ it('malformed vacancies are left out', () => {
 it.each([
   [{}, true],
   [{ emitters: ['b'] }, true],
+  [{ emitters: undefined }, false],
   [{ emitters: [1] }, false],
   [{ witnesses: 'a' }, false],
   [{ counts: {} }, false],
   ...[7, [1, 'p', 1], ['g', 1, 1], ['g', 'p', 0.5], ['g', 'p', 0]].map(count => [{ counts: [count] }, false]),
 ])('a record of adopted events with %j is valid: %s', (fields, isValid) => {
-  const record = { witnesses: ['a'], counts: [['g', 'p', 1]], ...fields };
+  const record = { witnesses: ['a'], counts: [['g', 'p', 1]], emitters: [], ...fields };
   expect(decodeAdoptionRecord(json(record))).toEqual(isValid ? record : undefined);
 });
 

@@ -56,7 +56,7 @@ it.each([
 it.each([
   ['is empty', []],
   ['is text', [...Buffer.from('größe €')]],
-  ['is an invalidation of an earlier release', [0, 0, 97, 0xff, 0xff]],
+  ['is a bare invalidation', [0, 0, 97, 0xff, 0xff]],
   ['is too short for the age', [1, 0xfc]],
   ['has a number without a start', [0x81, 0x81, 0xf8]],
 ])('a message has no trailer if it %s', (_, bytes) => {

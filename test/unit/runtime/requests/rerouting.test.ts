@@ -124,8 +124,7 @@ describe('when a member', () => {
     'falls silent': lab => lab.setPath('a', 'silent'),
     drains: lab => lab.receive('a', Kind.draining, 0),
     'is cut off': lab => lab.setPath('a', 'cut'),
-    'is given up': lab => lab.client.abandoned('a', false),
-    'lacks requests': lab => lab.client.abandoned('a', true),
+    'is given up': lab => lab.client.abandoned('a'),
     'has lost the request': lab => lab.receive('a', Kind.unknownRequest, 1),
   };
 
@@ -142,7 +141,6 @@ describe('when a member', () => {
     ['is given up', 'writing', {}, 'b'],
     ['is given up', 'written', {}, '', 'The handler may have run.'],
     ['is given up', 'waiting', { member: 'a' }, '', 'no matching member answers'],
-    ['lacks requests', 'waiting', { member: 'a' }, '', 'Upgrade it.'],
     ['has lost the request', 'written', { isIdempotent: true }, 'b'],
   ])('%s, a %s request with %j moves to %j', (event, stream, options, movedTo, ...failures) => {
     const lab = setUp([{ stream }, {}]);

@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
-import { Capability } from '../../../../../lib/engine/wire/hello-payload.js';
 import { OfferKind } from '../../../../../lib/engine/wire/stream-control-frames.js';
 import { frameReader } from '../../../../support/engine/engine-lab.js';
 import { pack } from '../../../../support/engine/insider.js';
@@ -154,7 +153,7 @@ describe('an own message of 64 segments or more', () => {
   it('is offered neither to border links nor to zones that it is not for', () => {
     start({ strategy: 'hub-and-spoke' });
     const border = lab.withZones().link(4, { zone: 'east' });
-    const west = lab.link(5, { zone: 'west', lacks: Capability.bridges });
+    const west = lab.link(5, { zone: 'west', usesBridges: false });
     lab.broadcast(['east'], 80_000);
     expect(kindsTo(a, border, west)).toEqual([[0], [], []]);
   });

@@ -10,7 +10,12 @@ import { BOOT, BroadcastLab, ORIGIN, takeFrom } from '../broadcast-lab.js';
 const OWN = nodeIdToBytes(idOf(0x80));
 
 /** No link says where the stream starts, so its first message is held until backfill gives up. */
-const AFTER_BACKFILL_MS = 20_000;
+function awaitStart(): void {
+  for (let now = 1_250; now <= 20_000; now += 250) {
+    peer.lastReceivedAt = now;
+    lab.advanceTo(now);
+  }
+}
 
 let lab: BroadcastLab;
 let peer: Peer;
@@ -75,7 +80,7 @@ describe('an unknown origin', () => {
     lab.ihave(peer, 540, 1_000);
     lab.segments(peer, 500, 60, 1_001, 530);
     lab.segments(peer, 500, 60, 1_002, 500, 529);
-    lab.advanceTo(AFTER_BACKFILL_MS);
+    awaitStart();
     expect(lab.delivered).toBe(1);
     expect(lab.stream()!.window.hasGap).toBe(false);
   });
@@ -84,7 +89,7 @@ describe('an unknown origin', () => {
     lab.offer(peer, 100_000, 60, 1_000);
     expect(takeFrom(peer).modes).toEqual([[1, 100_000]]);
     lab.segments(peer, 100_000, 60, 1_010);
-    lab.advanceTo(AFTER_BACKFILL_MS);
+    awaitStart();
     expect(lab.delivered).toBe(1);
     expect([drops().segment_lost, lab.context.counters.repairsRequested]).toEqual([0, 0]);
   });

@@ -110,11 +110,9 @@ describe('a farewell', () => {
     ['goes to two keepers if it is large', {}, 'referral'],
     ['is gossiped if it is small', { bytes: 500 }, 'farewell'],
     ['is gossiped among eight other members', { others: 5 }, 'farewell'],
-    ['is gossiped if a member runs release 0.6.0', { revision: 2 }, 'farewell'],
     ['is gossiped if a listener has not confirmed it', { confirmed: 0 }, 'farewell'],
-  ])('%s', (_, { bytes = 1_024, others = 6, revision = 3, confirmed = 1 }, type) => {
-    lab.add({ names: ['b'], revision });
-    times(others, () => lab.add({ names: ['b'] }));
+  ])('%s', (_, { bytes = 1_024, others = 6, confirmed = 1 }, type) => {
+    times(others + 1, () => lab.add({ names: ['b'] }));
     const members = [...lab.members.values()];
     for (const [i, member] of members.entries()) member.roundTrip = { minimumMs: i };
     lab.pass(40_000);
@@ -122,7 +120,6 @@ describe('a farewell', () => {
     listener.confirm(confirmed);
     lab.sender.sayFarewell(lab.time);
     const keepers = members.filter(each => each.take('farewellEnd').length > 0);
-    // Release 0.9.0 would raise `missed` at once for any of the warning's `positions`.
     const warnings = confirmed === 0 ? [{ type: 'fence', late: 1, positions: [], nextOverdue: [{ sequence: 1 }] }] : [];
     expect(members.at(-1).take('eventPositions')).toMatchObject([...warnings, { type }]);
     expect(keepers).toEqual(type === 'referral' ? members.slice(0, 2) : []);

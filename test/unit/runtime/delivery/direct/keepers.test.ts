@@ -31,7 +31,6 @@ describe('a large farewell', () => {
     ['the nearest is a tool', [7, 8], () => Object.assign(members[9], TOOL).announce({ names: ['b'] })],
     ['the nearest is still starting', [8, 9], () => members.push(lab.add(null, { roundTrip: { minimumMs: 0 } }))],
     ['only one link is fine', [], () => members.slice(1).forEach(each => (each.isUnresponsive = true))],
-    ['a member runs release 0.3.0', [], () => lab.add(null, { isOld: true })],
   ])('if %s, goes to the members %j', (_, keepers, act) => {
     emit('a', 2_000);
     act();
@@ -78,13 +77,9 @@ describe('a referral', () => {
     expect(sayFarewell()).toMatchObject({ type: 'referral', owed: [shortIdOf(listener.id)], settled });
   });
 
-  it('names four topics, and one position for the older ones', () => {
+  it('names no topics', () => {
     times(6, i => emit(`p${i}`, 500));
-    const { positions, settled } = sayFarewell();
-    expect([positions.map(({ topic, sequence }) => `${topic.pattern} ${sequence}`), settled]).toEqual([
-      ['p5 6', 'p4 5', 'p3 4', 'p2 3', 'undefined 2'],
-      [],
-    ]);
+    expect(sayFarewell()).toMatchObject({ type: 'referral', positions: [], settled: [] });
   });
 });
 

@@ -7,7 +7,7 @@ let world, listener, host, signals, sent;
 beforeEach(() => {
   world = { queued: 0, rate: 0, isCalm: true, canGossip: true, announcedMs: 0, level: 0, heardAt: 0, congestedAt: 0 };
   sent = [];
-  const member = { id: 'a', silentSince: Infinity, interest: { revision: 5 } };
+  const member = { id: 'a', silentSince: Infinity };
   listener = {
     member,
     lane: { last: 99 },
@@ -48,7 +48,7 @@ function review(now) {
   return sent.splice(0);
 }
 function arrange({ silentSince = Infinity, isDown, isVisitor, usesNotices, isForService, isGossipPaused, ...rest }) {
-  Object.assign(listener.member, { silentSince, isDown, isVisitor, interest: { revision: rest.revision ?? 5 } });
+  Object.assign(listener.member, { silentSince, isDown, isVisitor });
   Object.assign(listener, { usesNotices, isOwedAnything: rest.isOwedAnything ?? true });
   listener.backlog.isForService = isForService;
   host.isGossipPaused = isGossipPaused;
@@ -130,30 +130,22 @@ describe('a gossiped warning', () => {
     expect(review(now).includes('gossiped warning')).toBe(isRepeated);
   });
 
-  it.each([
-    [8_000, 5, []],
-    [8_999, 4, []],
-  ])('replaces the forewarning of its events at %i ms, for revision %i', (now, revision, expected) => {
-    arrange({ ...FULL, revision });
+  it.each([8_000, 8_999])('replaces the forewarning of its events at %i ms', now => {
+    arrange(FULL);
     signals.takeGossipedWarning(5_000);
-    expect(review(now)).toEqual(expected);
+    expect(review(now)).toEqual([]);
   });
 
-  it.each([
-    [5, ['forewarning 10']],
-    [4, ['gossiped forewarning 10', 'forewarning 10']],
-  ])('replaces the gossiped forewarning of later events, for revision %i', (revision, expected) => {
-    arrange({ ...FULL, revision });
+  it('replaces the gossiped forewarning of later events', () => {
+    arrange(FULL);
     signals.takeGossipedWarning(9_000);
     review(12_000);
-    expect(review(13_000)).toEqual(expected);
+    expect(review(13_000)).toEqual(['forewarning 10']);
   });
 
   it.each([
     [18_999, {}, false],
     [19_000, {}, true],
-    [18_999, { revision: 4 }, true],
-    [18_999, { revision: 4, isCalm: false }, true],
     [19_000, { isCalm: false, lastAt: 8_000 }, false],
   ])('from 9 s leaves a reminder necessary at %i ms with %j: %s', (now, state, isNeeded) => {
     arrange({ ...FULL, silentSince: 0, ...state });

@@ -233,7 +233,6 @@ it.each([
   ['names the pattern', true, {}, {}],
   ['names another pattern', false, { names: ['b'] }, {}],
   ['belongs to another service', false, {}, { service: 'billing' }],
-  ['runs release 0.5.0', false, { revision: 1 }, {}],
   ['listens to all, and is still starting', true, { names: 'all' }, {}],
   ['listens to all, and is a tool', false, { names: 'all' }, TOOL],
   ['listens to all, and has only groups', false, { names: 'all', groups: ['g a'] }, {}],

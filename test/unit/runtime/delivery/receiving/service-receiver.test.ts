@@ -135,7 +135,7 @@ it('a check is answered with the last delivered event, and the oldest open one',
   expect(check(9)).toEqual({ delivered: 9, oldestOpen: 2 });
 });
 
-it('events that an emitter of release 0.5.0 has skipped raise missed, and are acknowledged', () => {
+it('events that an emitter has skipped raise missed, and are acknowledged', () => {
   emitter.send('eventsSkipped');
   expect(lab.missed).toEqual([{ reason: 'lost', origin: { id: emitter.id, zone: 'eu' }, channel: null }]);
   expect(emitter.take('eventsSkippedAck')).toHaveLength(1);

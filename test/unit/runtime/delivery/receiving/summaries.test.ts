@@ -77,7 +77,9 @@ it('the events of an emitter that has returned are not released', () => {
 it('the positions of an emitter that has left without a farewell are not released', () => {
   emitter.become('left');
   lab.pass(700_000);
-  expect(take(lab.add({ revision: 3 }))).toMatchObject([{ positions: [{ sequence: 3 }] }]);
+  const member = lab.add();
+  member.sendPositions({}, { joined: 0 });
+  expect(take(member)).toMatchObject([{ type: 'joinQuery' }, { positions: [{ sequence: 3 }] }]);
 });
 
 it('a repair has the age of its events, follows the preambles, and hides the events of another service', () => {

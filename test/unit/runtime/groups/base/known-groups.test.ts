@@ -162,9 +162,9 @@ describe('a new emitter', () => {
 
   it.each([
     [32, 32, 32],
-    [33, 0, 30],
+    [33, 0, 32],
   ])('among %i members asks %i for their profiles, and %i after 2 s', (size, atOnce, later) => {
-    times(size, i => lab.add(null, { isOld: i < 3 }));
+    times(size, () => lab.add(null));
     lab.ready();
     lab.emit();
     expect([isLearning(), lab.fetched.size]).toEqual([true, atOnce]);

@@ -80,14 +80,14 @@ describe('an event', () => {
     expect([answers(), answers(lab.self), lab.delivery.pending]).toEqual([expected, ['groupRefused'], 1]);
   });
 
-  it('is still known to an emitter that returns', () => {
+  it('is named as adopted to an emitter that returns', () => {
     send(1);
     send(2);
     emitter.discardStream();
     events[0].end();
     emitter.send('groupCheck', 2);
     events[1].end();
-    expect(answers()).toEqual(['groupDone']);
+    expect(answers()).toEqual(['groupAdopted']);
   });
 });
 
@@ -124,9 +124,9 @@ it.each([
 ])('a closing node waits for its answers until the emitter %s', (_, act) => {
   send(1);
   events[0].end();
-  expect(lab.delivery.countUnconfirmed(lab.time)).toBe(1);
+  expect([lab.delivery.countUnconfirmed(lab.time), lab.delivery.groupReceiver.unackedOwners]).toEqual([1, 1]);
   act();
-  expect(lab.delivery.countUnconfirmed(lab.time)).toBe(0);
+  expect(lab.delivery.groupReceiver.unackedOwners).toBe(0);
 });
 
 it('an emitter that is gone is remembered only while its events run', () => {

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
-import { GroupLab, OLD, ONCE, RETRYING, sequences, takeEvents, worker } from '../group-lab.js';
+import { GroupLab, ONCE, RETRYING, sequences, takeEvents, worker } from '../group-lab.js';
 import { times } from '../../delivery/lab.js';
 
 let lab;
@@ -16,11 +16,8 @@ function finish(member, name = 'groupDone', body) {
 }
 
 describe('the events of a key', () => {
-  it.each([
-    ['this release', ONCE],
-    ['an earlier release', OLD],
-  ])('run one at a time across patterns at a member of %s, and hold up no other key', (_, profile) => {
-    const member = lab.addWorker(profile);
+  it('run one at a time across patterns, and hold up no other key', () => {
+    const member = lab.addWorker(ONCE);
     for (const pattern of 'aba') emit('k', { pattern });
     emit('other');
     expect([times(3, () => finish(member)), lab.delivery.pending]).toEqual([[[1, 4], [2], [3]], 0]);

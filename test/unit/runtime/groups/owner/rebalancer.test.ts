@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { AVOIDED_FAILURES } from '../../../../../lib/runtime/routing/load-balancing/load-balancer.js';
 import { encodeNumber, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
-import { GroupLab, OLD, ONCE, RETRYING, sequences, takeEvents, worker } from '../group-lab.js';
+import { GroupLab, ONCE, RETRYING, sequences, takeEvents, worker } from '../group-lab.js';
 import { times } from '../../delivery/lab.js';
 
 const LINE = 7;
@@ -48,7 +48,6 @@ describe('waiting events', () => {
   });
 
   it.each([
-    ['do not move to a member of an earlier release', 0, OLD, {}],
     ['do not move to a silent member', 0, ONCE, { path: 'silent' }],
     ['do not move to a suspected member', 0, ONCE, { isSuspect: true }],
     ['do not move to a member that fails often', 0, ONCE, { successRate: 0.99 - AVOIDED_FAILURES }],

@@ -56,7 +56,7 @@ describe('an origin is told to slow down', () => {
 
   it('only if it is among the first 4,096', () => {
     expect(times(4_097, id => add({ id, total: MANY_BYTES })).indexOf(false)).toBe(4_096);
-    expect(load({ id: 4_096 })).toEqual({ waiting: 0, waitingSegments: 0, room: Infinity });
+    expect(load({ id: 4_096 })).toEqual({ waiting: 0, room: Infinity });
   });
 });
 
@@ -69,7 +69,7 @@ describe('a slowed origin', () => {
     [0, 40, 0],
   ])('with %i events handled per second and %i waiting may send %i', (finishedPerSecond, length, room) => {
     Object.assign(queue, { finishedPerSecond, length });
-    expect(load()).toEqual({ waiting: 1, waitingSegments: 1, room, isFull: false });
+    expect(load()).toEqual({ waiting: 1, room, isFull: false });
   });
 
   it('shares the room with the other slowed origins only', () => {
@@ -86,9 +86,9 @@ describe('a slowed origin', () => {
 
   it('is stopped at half the memory, but may send one event when none of its own waits', () => {
     const full = { total: MAX_BYTES / 2, now: 9_000 };
-    expect(load(full)).toEqual({ waiting: 1, waitingSegments: 1, room: 0, isFull: true });
+    expect(load(full)).toEqual({ waiting: 1, room: 0, isFull: true });
     times(2, () => shares.remove(queue, eventOf()));
-    expect(load(full)).toEqual({ waiting: 0, waitingSegments: 0, room: 1, isFull: false });
+    expect(load(full)).toEqual({ waiting: 0, room: 1, isFull: false });
   });
 
   it('may use the memory that its stuck queues hold', () => {

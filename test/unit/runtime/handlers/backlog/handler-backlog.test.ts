@@ -26,7 +26,7 @@ beforeEach(() => {
   lab = new BacklogLab();
   steps = [];
   lab.backlogs.maxBytes = 4_000;
-  backlog = lab.backlogs.create('', lab.logger, () => 7);
+  backlog = lab.backlogs.create('', lab.logger);
 });
 
 afterEach(() => lab.backlogs.abandon());
@@ -246,15 +246,15 @@ describe('the load of a lane', () => {
   });
 
   it('combines its backlogs, and no others', () => {
-    const listeners = lab.backlogs.createForListeners('', lab.logger, () => 9);
-    const channel = lab.backlogs.createForListeners('chat', lab.logger, () => 99);
+    const listeners = lab.backlogs.createForListeners('', lab.logger);
+    const channel = lab.backlogs.createForListeners('chat', lab.logger);
     const queue = busyQueue();
     times(2, () => add(queue));
     lab.block();
     // Listeners keep the default limit, although the server's is lower.
     times(5, () => add(listeners.loop, 'event', { to: listeners }));
     add(channel.loop, 'event', { to: channel });
-    const load = { utilization: 1, waiting: 7, waitingSegments: 7, room: 0, isFull: true, handled: 9 };
+    const load = { utilization: 1, waiting: 7, room: 0, isFull: true };
     expect([lab.backlogs.loadOf('a'), lab.backlogs.loadOf('a', 'other')]).toEqual([load, undefined]);
   });
 });
@@ -293,7 +293,7 @@ describe('a listener', () => {
     receiver.deliver('chat', eventOf('y'));
     receiver.deliver('cache', eventOf('z'));
     expect(steps.splice(0)).toEqual(['x', 'released x', 'released y', 'ahead cache']);
-    expect(lab.backlogs.loadOf('a', 'chat')).toMatchObject({ waiting: 1, handled: 1 });
+    expect(lab.backlogs.loadOf('a', 'chat')).toMatchObject({ waiting: 1 });
     lab.turn();
     expect(steps).toEqual(['copy of y', 'released copy of y']);
   });

@@ -1,10 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  GwyhMemberLostError,
-  GwyhNoHandlerError,
-  GwyhTimeoutError,
-  GwyhUnsupportedError,
-} from '../../../../../lib/runtime/index.js';
+import { GwyhMemberLostError, GwyhTimeoutError } from '../../../../../lib/runtime/index.js';
 import { StatusService } from '../../../../../lib/runtime/requests/status/status-service.js';
 import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
 
@@ -32,8 +27,6 @@ async function check({ failing, error, relayedUntil = 0, narrowFrom = Infinity, 
 }
 
 it.each([
-  ['its member lacks requests', 'unsupported', 0, { failing: 0, error: GwyhUnsupportedError }],
-  ['its member lacks the status service', 'unsupported', 0, { failing: 0, error: GwyhNoHandlerError }],
   ['a small ping times out', 'unreachable', 0, { failing: 0, error: GwyhTimeoutError }],
   ['a large ping times out', 'narrow', 0, { failing: 1_024, error: GwyhTimeoutError }],
   ['its member is lost meanwhile', 'unreachable', 0, { failing: 1_024, error: GwyhMemberLostError }],

@@ -98,7 +98,7 @@ describe('a new link', () => {
 
   it.each([
     ['it becomes the next on the ring', lab => lab.setState(NEXT, 'down')],
-    ['the ring is cut', lab => lab.directory.abandoned(NEXT, false)],
+    ['the ring is cut', lab => lab.directory.abandoned(NEXT)],
     ['a member returns', lab => ['down', 'up'].forEach(state => lab.setState(RECENT, state))],
   ])('is told of the old profiles when %s', (_, change) => {
     const lab = addLink(11_000);
@@ -110,7 +110,7 @@ describe('a new link', () => {
 
 it.each([
   ['returns', lab => ['down', 'up'].forEach(state => lab.setState(OLD, state))],
-  ['has its stream discarded', lab => lab.directory.abandoned(OLD, false)],
+  ['has its stream discarded', lab => lab.directory.abandoned(OLD)],
 ])('asks again for a profile that nobody sent when its author %s', (_, change) => {
   const lab = createDirectory();
   lab.hearOf(OLD, LINK);
@@ -141,7 +141,7 @@ it('asks an author again when its stream is discarded with the first request una
   lab.hearOf(OLD, LINK);
   expect(lab.namedTo(OLD, Kind.want)).toEqual([OLD]);
   lab.unacknowledged.clear();
-  lab.directory.abandoned(OLD, false);
+  lab.directory.abandoned(OLD);
   expect(lab.namedTo(OLD, Kind.want)).toEqual([OLD]);
 });
 

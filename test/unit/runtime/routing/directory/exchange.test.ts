@@ -33,7 +33,7 @@ function setUp(size = 4) {
     peakMemberCount: size,
     links: [],
     unicast: { queuedFor: () => 0 },
-    peer: () => ({ supports: () => true }),
+    peer: () => ({}),
   };
   const sent = [];
   const messenger = {
@@ -116,9 +116,8 @@ describe('a profile that arrives', () => {
 
   it('is announced once to the neighbours that may lack it', () => {
     const { engine, learn, have, references } = setUp(7);
-    engine.links = [2, 3, 4, 5, 6, 7].map(number => ({ id: idOf(number) }));
+    engine.links = [2, 3, 4, 5, 6].map(number => ({ id: idOf(number) }));
     engine.members[5].state = 'down';
-    engine.peer = id => ({ supports: () => id !== idOf(7) });
     for (const from of [3, 4]) have(from, [2, 1]);
     learn(2, 1, { from: 3 });
     expect(references(Kind.have, 5_000)).toEqual([5, 1].map(to => [to, 2, 1]));
@@ -220,31 +219,19 @@ describe('fetching a profile', () => {
       true,
       [[1, 1, WHOLE]],
     ]);
-    directory.abandoned(idOf(1), false);
+    directory.abandoned(idOf(1));
     expect([directory.fetch(idOf(1)), references(Kind.want)]).toEqual([true, [[1, 1, WHOLE]]]);
   });
 
   it.each([
     ['it is known', lab => lab.learn(1)],
     ['its author is a suspect', lab => lab.setState(1, 'suspect')],
-    ['its author lacks unicast', lab => (lab.engine.peer = () => ({ supports: () => false }))],
-    ['its author has turned out to lack unicast', lab => lab.directory.abandoned(idOf(1), true)],
     ['its author has been up for 10 s', lab => lab.network.advance(10_000)],
   ])('is needless if %s', (_, change) => {
     const lab = setUp();
     change(lab);
     expect([lab.directory.fetchIfUnknown(idOf(1), lab.network.now()), lab.references(Kind.want)]).toEqual([false, []]);
   });
-});
-
-it('that a member lacks unicast is remembered only while it is live, and the ring skips it', () => {
-  const { directory, learn, setState, references } = setUp();
-  directory.abandoned(idOf(1), true);
-  learn(4);
-  expect(references(Kind.have, 100)).toEqual([[2, 4, 1]]);
-  setState(1, 'down');
-  directory.abandoned(idOf(1), true);
-  expect(directory.isUnsupported(idOf(1))).toBe(false);
 });
 
 describe('a member that asks for profiles gets', () => {
@@ -285,14 +272,13 @@ describe('a member that asks for profiles gets', () => {
     expect(profiles()).toEqual(['whole', 3]);
   });
 
-  it('no edits if its release lacks them, and nothing while 4 MiB are queued for it', () => {
-    const { engine, messenger, learn, want, profiles } = setUp();
+  it('nothing while 4 MiB are queued for it', () => {
+    const { messenger, learn, want, profiles } = setUp();
     for (const version of [1, 2]) learn(2, version);
-    engine.peer = () => undefined;
     const answers = [2 ** 22 - 1, 2 ** 22].map(
       bytes => ((messenger.queuedInLane = () => bytes), want(1, [2, 1]), profiles()),
     );
-    expect(answers).toEqual([['whole', 2], []]);
+    expect(answers).toEqual([[[2, 1], 2], []]);
   });
 });
 
@@ -318,7 +304,7 @@ describe("the node's own profile", () => {
     const { directory, change, profiles } = setUp();
     change({ catalog: catalogOf() });
     profiles(100);
-    directory.abandoned(idOf(1), false);
+    directory.abandoned(idOf(1));
     expect(profiles(100)).toEqual(['whole', 0]);
   });
 

@@ -35,17 +35,22 @@ it('a message without a pattern matches every listener', () => {
 });
 
 describe('an announced interest', () => {
-  it('is read as it was written, and has the revision 0 without one', () => {
+  it('is read as it was written, and is outdated without the revision that release 0.15.0 announces', () => {
     const json = [
       100,
       [
         ['', 2, ['a'], ['b.*']],
         ['channel', 0],
       ],
-      3,
+      5,
     ];
     expect(Interest.parse(json).toJSON()).toEqual(json);
-    expect(Interest.parse([100, []]).revision).toBe(0);
+    expect([5, 6, 4, undefined].map(revision => Interest.parse([100, [], revision]).isOutdated)).toEqual([
+      false,
+      false,
+      true,
+      true,
+    ]);
   });
 
   it.each([

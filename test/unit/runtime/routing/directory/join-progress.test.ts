@@ -4,7 +4,6 @@ import { Interest } from '../../../../../lib/runtime/routing/directory/interest.
 import { JoinProgress } from '../../../../../lib/runtime/routing/directory/join-progress.js';
 import { RepeatNeeds } from '../../../../../lib/runtime/routing/directory/repeat-needs.js';
 import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
-import { NodeCluster } from '../../../../support/nodes/node-cluster.js';
 
 /** The node starts at 1,000 ms. By default it has one member, whose list differs. */
 function setUp({ hasLostAllMembers = false, ...own } = {}) {
@@ -92,7 +91,7 @@ it('a join has failed after 15 s without any member', () => {
   ]);
 });
 
-const listener = (revision, lane = 'cache') => Interest.parse([0, [[lane, 0]], revision]);
+const listener = lane => Interest.parse([0, [[lane, 0]]]);
 
 function needsOf(interests, isConfirmed = true) {
   const engine = { members: Object.keys(interests).map(id => ({ id })) };
@@ -101,25 +100,19 @@ function needsOf(interests, isConfirmed = true) {
 }
 
 describe('a preamble repeats', () => {
-  const CURRENT_ID = new NodeCluster().create().id;
-  const OLD_ID = '0'.repeat(32);
-
   it.each([
-    ['all', 'is not ready', CURRENT_ID, undefined],
-    ['none', 'announces no interest', OLD_ID, undefined],
-    ['none', 'has no cache', CURRENT_ID, listener(5, 'other')],
-    ['none', 'reads no preambles', CURRENT_ID, listener(2)],
-    ['all', 'tracks no gaps', CURRENT_ID, listener(3)],
-    ['latest', 'tracks gaps', CURRENT_ID, listener(4)],
-  ])('%s for a member that %s', (repeat, _, id, interest) => {
-    expect(needsOf({ [id]: interest }).of('cache', id)).toBe(repeat);
+    ['all', 'is not ready', undefined],
+    ['none', 'has no cache', listener('other')],
+    ['latest', 'has a cache', listener('cache')],
+  ])('%s for a member that %s', (repeat, _, interest) => {
+    expect(needsOf({ a: interest }).of('cache', 'a')).toBe(repeat);
   });
 
   it('all in gossip while any member may need that', () => {
-    const interests = { a: listener(4), b: listener(3) };
+    const interests = { a: listener('cache'), b: undefined };
     const needs = needsOf(interests);
     expect([needs.of('cache'), needsOf({}, false).of('cache')]).toEqual(['all', 'all']);
-    interests.b = listener(2);
+    interests.b = listener('other');
     needs.reset();
     expect(needs.of('cache')).toBe('latest');
   });

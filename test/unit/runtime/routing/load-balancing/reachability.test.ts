@@ -23,8 +23,7 @@ function setUp(intervalMs = 1_000) {
     closed: id => reachability.portClosed(members[id].endpoint),
     otherClosed: () => steps.closed('b'),
     relayed: id => relayed.add(id),
-    abandoned: id => reachability.abandoned(id, false),
-    unsupported: id => reachability.abandoned(id, true),
+    abandoned: id => reachability.abandoned(id),
   };
   for (const path of ['responsive', 'silent', 'cut']) steps[path] = id => reachability.pathChanged(id, path);
   for (const type of ['up', 'suspect', 'down', 'left']) {
@@ -83,7 +82,6 @@ it.each([
   [['left', 'silent'], 'responsive'],
   [['abandoned', 'silent'], 'lost'],
   [['abandoned', 'responsive'], 'responsive'],
-  [['unsupported'], 'responsive'],
   [['silent', 'left', 'abandoned'], 'responsive'],
 ])('after %j, the path to a member is %s', (script, path) => {
   const { reachability, play } = setUp();
