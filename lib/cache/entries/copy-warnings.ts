@@ -14,10 +14,7 @@ const MAX_WARNINGS = 10;
 const COMPARISONS_PER_PREFIX = 3;
 const MAX_PREFIXES = 1_000;
 
-const REMEDY =
-  "Return plain data from the loader, or use a copy function that suits your ORM: lodash's cloneDeep for TypeORM, " +
-  "Prisma and Mongoose's lean(), and $clone() for Mongoose's documents. Turn MikroORM's entities into plain data " +
-  'with toObject().';
+const REMEDY = 'Remove that option. By default, each reader gets a copy that keeps its classes.';
 
 /** Warns once for each class whose instances `copy` turns into plain objects, and each prefix whose values it changes. */
 export class CopyWarnings {

@@ -45,7 +45,7 @@ const MISTAKES = {
     { write: comment },
   ],
   'a key without the tenant': [{ tenants: 2, keyOf: () => 'list:0' }, { tenants: 2 }],
-  'a modified object': [{ write: modify }, { write: modify, options: { copy: structuredClone } }],
+  'a modified object': [{ write: modify, options: { copy: false } }, { write: modify }],
   'a replica that lags': [
     { write: comment, lagMs: LAG_MS },
     { write: comment, lagMs: LAG_MS, options: { sourceLagMs: LAG_MS + 2 * STEP_MS } },

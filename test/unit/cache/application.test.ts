@@ -200,7 +200,9 @@ describe('withoutCache()', () => {
   it('can be undone, and is named by the errors for a missing cache', async () => {
     const undo = withoutCache();
     const { shop } = await start().finally(undo);
-    expect(await shop.find()).toBe(await shop.find());
+    await shop.find();
+    shop.price = 2;
+    expect(await shop.find()).toEqual({ price: 1 });
     await expect(new Shop().find()).rejects.toThrow('withoutCache()');
     await expect(builder().compile()).rejects.toThrow('withoutCache()');
   });

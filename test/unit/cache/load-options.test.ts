@@ -381,7 +381,7 @@ describe('maxBytes', () => {
     ['a cycle', cycle],
     ['an object with a getter', Object.defineProperty({ text }, 'lazy', { enumerable: true, get: expect.unreachable })],
   ])('estimates the size of %s', async (_name, value) => {
-    const { a } = await start({ maxBytes: '1MiB' });
+    const { a } = await start({ maxBytes: '1MiB', copy: false });
     await read(a, value);
     expect(Math.floor(a.stats().bytes / 1_000)).toBe(100);
   });

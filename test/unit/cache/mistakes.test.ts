@@ -251,7 +251,7 @@ describe('entries without maxBytes', () => {
   });
 
   it('are not read again and again if that is expensive', async () => {
-    const { a } = await startPair({ maxEntries: 20 });
+    const { a } = await startPair({ maxEntries: 20, copy: false });
     const ownKeys = vi.fn<() => string[]>(() => []);
     const value = { rows: Array.from({ length: 1_000 }, () => ({})), probe: new Proxy({}, { ownKeys }) };
     for (let i = 0; i < 200; i++) await a.wrap(`${i}`, () => value);
@@ -261,7 +261,7 @@ describe('entries without maxBytes', () => {
   it.each([
     ['maxBytes is set', { maxBytes: '1GiB' }, 2e7, longText],
     ['maxEntries keeps them small', { maxEntries: 50 }, 2e7, longText],
-    ['they share a large object', {}, 2e7, () => ({ shared })],
+    ['they share a large object', { copy: false }, 2e7, () => ({ shared })],
     ['they share a string', {}, 1e7 - 1, longText],
   ])('draw no warning if %s', async (_name, options, used, load) => {
     const { a, warnings } = await startPair(options);

@@ -23,7 +23,7 @@ it.each([
 });
 
 it('values that only resemble a stream are cached', async () => {
-  const { a } = await startPair();
+  const { a } = await startPair({ copy: false });
   const client = new (class {
     socket = stream();
   })();
@@ -44,9 +44,9 @@ it.each([
 
 it('"copy" applies to an entry that was loaded without it, and its error rejects the read', async () => {
   const { a } = await startPair();
-  await a.wrap('k', () => ({ method() {} }));
+  await a.wrap('k', () => ({ kind: Symbol('row') }));
   await expect(a.wrap('k', () => 1, { copy: structuredClone })).rejects.toThrow('could not be cloned');
-  await expect(a.wrap('other', () => 1, { copy: true })).rejects.toThrow(/"copy".*use a function/);
+  await expect(a.wrap('other', () => 1, { copy: 1 })).rejects.toThrow(/"copy".*use true, false, or a function/);
 });
 
 it('a key that was built from an object draws a warning', async () => {

@@ -187,7 +187,8 @@ it('verify must be a number from 0 to 1', async () => {
 });
 
 it.each([
-  [1, undefined],
+  [1, false],
+  [0, undefined],
   [0, structuredClone],
 ])('a later caller that modifies its value causes %i findings with copy: %o', async (findings, copy) => {
   const { a, pass } = await start({ copy });
@@ -274,7 +275,7 @@ function cyclic(title) {
 }
 
 async function compare(cached, loaded) {
-  const { a, warnings, pass } = await start();
+  const { a, warnings, pass } = await start({ copy: false });
   for (const value of [cached, loaded]) await a.wrap('k', () => value);
   await pass();
   return { warnings, ...a.stats() };

@@ -1,0 +1,227 @@
+import { createSecretKey } from 'node:crypto';
+import { runInNewContext } from 'node:vm';
+import * as fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { startPair } from '../../support/nodes/cache-cluster.js';
+
+class Entity {
+  id = 1;
+}
+class Rows extends Array {}
+class Index extends Map {}
+class Moment extends Date {}
+class Guarded {
+  id = 1;
+  set a(_value) {
+    throw new Error('A copy must run no setter.');
+  }
+}
+const SYMBOL = Symbol('field');
+
+const define = (object, name, value, enumerable = true) =>
+  Object.defineProperty(object, name, { value, enumerable, writable: true, configurable: true });
+const addField = (object, value, name) => define(object, name, value);
+const addElement = (array, value) => array.push(value);
+const addEntry = (map, value, name) => map.set(name === 'a' ? value : name, value);
+
+/** How to create each kind of object, and how to put a value into it. */
+const KINDS = [
+  [() => ({}), addField],
+  [() => ({}), (object, value, name) => define(object, name, value, false)],
+  [() => Object.create(null), addField],
+  [() => new Entity(), addField],
+  [() => new Guarded(), addField],
+  [() => [], addElement],
+  [() => Array(2), addField],
+  [() => new Rows(), addElement],
+  [() => runInNewContext('[]'), addElement],
+  [() => new Map(), addEntry],
+  [() => new Index(), addEntry],
+  [() => new Set(), (set, value) => set.add(value)],
+  [() => new Date(5), () => {}],
+  [() => new Moment(5), addField],
+  [() => /a/g, addField],
+  [() => Buffer.from('abc'), () => {}],
+  [() => new Float64Array([1, 2]), () => {}],
+  [() => new URL('https://example.com/?a=1'), () => {}],
+];
+
+/** Each object refers to any others by their index, which gives cycles and shared parts. */
+const graphs = fc.array(
+  fc.record({
+    kind: fc.nat(KINDS.length - 1),
+    lock: fc.constantFrom(undefined, undefined, undefined, 'freeze', 'seal'),
+    fields: fc.array(fc.tuple(fc.constantFrom('a', 'b', '7', '__proto__', SYMBOL), fc.oneof(fc.nat(), fc.string()))),
+  }),
+  { minLength: 1, maxLength: 8 },
+);
+
+function build(graph) {
+  const objects = graph.map(({ kind }) => KINDS[kind][0]());
+  for (const [i, { kind, fields, lock }] of graph.entries()) {
+    for (const [name, value] of fields)
+      KINDS[kind][1](objects[i], typeof value === 'number' ? objects[value % objects.length] : value, name);
+    if (lock && !ArrayBuffer.isView(objects[i]) && !(objects[i] instanceof URL)) Object[lock](objects[i]);
+  }
+  return objects[0];
+}
+
+/** Every object that a reader can reach. */
+function partsOf(root) {
+  const parts = new Set([root]);
+  for (const part of parts) {
+    if (part instanceof URL) continue;
+    const members = part instanceof Map ? [...part].flat() : part instanceof Set ? [...part] : [];
+    for (const child of [...members, ...Reflect.ownKeys(part).map(name => part[name])])
+      if (typeof child === 'object') parts.add(child);
+  }
+  return [...parts];
+}
+
+/** Lists the parts with their classes, their properties' attributes, and which of them are the same object. */
+function describe(root) {
+  const parts = partsOf(root);
+  const show = value => (typeof value === 'object' ? parts.indexOf(value) : value);
+  return parts.map(part => {
+    if (part instanceof URL) return part.href;
+    const properties = Reflect.ownKeys(part).map(name => {
+      const { value, ...attributes } = Object.getOwnPropertyDescriptor(part, name);
+      return [name, show(value), attributes];
+    });
+    const members = part instanceof Map || part instanceof Set ? [...part.entries()].flat().map(show) : [];
+    const time = part instanceof Date ? part.getTime() : undefined;
+    return [Object.getPrototypeOf(part)?.constructor.name, Object.isExtensible(part), properties, members, time];
+  });
+}
+
+function changeEverything(root) {
+  for (const part of partsOf(root)) {
+    if (part instanceof URL) part.searchParams.set('a', 'changed');
+    else if (ArrayBuffer.isView(part)) part.fill(9);
+    else {
+      if (part instanceof Date) part.setTime(9);
+      if (part instanceof Map || part instanceof Set) part.clear();
+      for (const name of Reflect.ownKeys(part)) if (!Reflect.deleteProperty(part, name)) Reflect.set(part, name, 9);
+      Reflect.set(part, 'added', 9);
+      Reflect.setPrototypeOf(part, Entity.prototype);
+    }
+  }
+}
+
+it('each read equals the loaded value, whatever its loader and earlier readers have changed since', async () => {
+  const { a, warnings } = await startPair();
+  let runs = 0;
+  const property = fc.asyncProperty(graphs, async graph => {
+    const key = `graph:${runs++}`;
+    const expected = describe(build(graph));
+    const loaded = build(graph);
+    const read = async () => {
+      const value = await a.wrap(key, async () => loaded);
+      expect(describe(value)).toEqual(expected);
+      changeEverything(value);
+    };
+    await Promise.all([read(), read()]);
+    changeEverything(loaded);
+    await read();
+    await a.transaction(read);
+    await read();
+  });
+  await fc.assert(property, { numRuns: 200 });
+  expect([a.stats().loads, warnings]).toEqual([runs, []]);
+});
+
+it('the readers within one transaction get their own copies of its load', async () => {
+  const { a } = await startPair();
+  const append = async () => (await a.wrap('k', async () => [])).push('x');
+  const lengths = await a.transaction(async () => [...(await Promise.all([append(), append()])), await append()]);
+  expect([lengths, await append(), a.stats().loads]).toEqual([[1, 1, 1], 1, 1]);
+});
+
+it('a buffer has memory of its own, and a long chain needs no deep stack', async () => {
+  const { a } = await startPair();
+  expect((await a.wrap('bytes', () => Buffer.from('abc'))).buffer.byteLength).toBe(3);
+  let chain = null;
+  for (let i = 0; i < 20_000; i++) chain = { next: chain };
+  await a.wrap('chain', () => chain);
+  expect(a.has('chain')).toBe(true);
+});
+
+it('the errors of Promise.allSettled() are copied too', async () => {
+  const { a } = await startPair();
+  const reason = new TypeError('refused', { cause: { status: 404 } });
+  const read = async () => (await a.wrap('k', () => Promise.allSettled([Promise.reject(reason)])))[0].reason;
+  (await read()).cause.status = 500;
+  const hit = await read();
+  expect([hit instanceof TypeError, hit.message, hit.stack, hit.cause]).toEqual([
+    true,
+    'refused',
+    reason.stack,
+    { status: 404 },
+  ]);
+  expect(a.stats().loads).toBe(1);
+});
+
+it('values that nobody can change keep their identity', async () => {
+  const { a } = await startPair();
+  const constants = [Object.freeze(new Entity()), Entity, createSecretKey('key', 'utf8'), new Intl.NumberFormat()];
+  await a.wrap('k', () => constants);
+  const hit = await a.wrap('k', () => []);
+  expect(constants.map((each, i) => each === hit[i])).toEqual([true, true, true, true]);
+});
+
+class Money {
+  #cents = 1;
+  currency = 'secret';
+  get cents() {
+    return this.#cents;
+  }
+}
+
+it.each([
+  [
+    'a #private field',
+    () => ({ rows: [{ price: new Money() }] }),
+    'its part ".rows[0].price" is an instance of "Money"',
+  ],
+  ['no property', () => new (class Handle {})(), 'it is an instance of "Handle"'],
+  ['a promise', () => new Set([{ late: Promise.resolve() }]), 'its part "[0].late" is an instance of "Promise"'],
+  ['a closure', () => ({ total: () => 1 }), 'its part ".total" is a function'],
+  ['a getter', () => Object.defineProperty({}, 'lazy', { get: () => expect.unreachable() }), 'it is an object with a'],
+  ['a Proxy', () => [new Proxy({}, {})], 'its part "[0]" is a Proxy'],
+])('a value with %s is loaded for each reader, unless "copy" is false', async (_name, create, obstacle) => {
+  const { a, warnings } = await startPair();
+  const loaded = [];
+  const read = options => a.wrap('k', async () => loaded[loaded.push(create()) - 1], options);
+  const values = [...(await Promise.all([read(), read()])), await read()];
+  expect(values.map(value => loaded.indexOf(value))).toEqual([0, 1, 2]);
+  expect(warnings).toEqual([expect.stringMatching(/GWYH_CACHE_NOT_CACHED/)]);
+  expect(warnings[0]).toContain(`because ${obstacle}`);
+  expect(warnings[0]).toContain('"copy: false"');
+  expect(warnings[0]).not.toContain('secret');
+
+  const shared = await read({ copy: false });
+  expect((await read({ copy: false })) === shared).toBe(true);
+});
+
+it('a read can ask for copies in a cache that shares its objects', async () => {
+  const { a } = await startPair({ copy: 'false' });
+  const readTwice = async (key, options) => (await a.wrap(key, () => [], options)) === (await a.wrap(key, () => []));
+  expect([await readTwice('shared'), await readTwice('copied', { copy: true })]).toEqual([true, false]);
+});
+
+it.each([false, value => value])('a read with copy: %s cannot change the entry of other readers', async copy => {
+  const { a } = await startPair();
+  await a.wrap('k', () => []);
+  (await a.wrap('k', () => [], { copy })).push('x');
+  expect(await a.wrap('k', () => 'unused')).toEqual([]);
+});
+
+it('maxBytes counts the snapshot', async () => {
+  const { a } = await startPair({ maxBytes: '1MiB' });
+  const bytesOf = async copy => {
+    const before = a.stats().bytes;
+    await a.wrap(`${copy}`, () => Array.from({ length: 100 }, () => ({ at: new Date() })), { copy });
+    return a.stats().bytes - before;
+  };
+  expect(await bytesOf(true)).toBeGreaterThan(1.3 * (await bytesOf(false)));
+});
