@@ -2,7 +2,9 @@ import type { Entries } from './entry.js';
 
 export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
   GWYH_CONFIG_UNKNOWN_VARIABLE: {
-    cause: 'An environment variable starts with `GWYH_`, but is not one that the package reads. It has no effect.',
+    cause:
+      'An environment variable starts with `GWYH_`, but is not one that the package reads. The start fails if the ' +
+      'instance lacks its `peers` or `keys` as a result.',
     remedy: 'Correct the name of the variable, or remove it.',
     see: 'options.md',
   },
@@ -15,7 +17,7 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
   GWYH_CONFIG_NAME_SUSPICIOUS: {
     cause:
       'The name of the cluster or zone contains quotes, whitespace, an invisible character or a placeholder that ' +
-      'was not replaced. Names are compared exactly as written.',
+      'was not replaced. Names are compared exactly as written. A placeholder for the cluster fails the start.',
     remedy: 'Correct the name on all instances at the same time.',
   },
   GWYH_CONFIG_ZONE_SPELLING: {

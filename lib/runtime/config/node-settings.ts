@@ -20,12 +20,12 @@ import type { GwyhNodeOptionsInput } from './gwyh-node-options.js';
 import { keyFilePath, resolveKeys } from './key-sources.js';
 import {
   checkNames,
+  checkUnknownVariables,
   type Environment,
   findValue,
   type GivenValue,
   readOptions,
   type ValuesOf,
-  warnOfUnknownVariables,
   withMethods,
 } from './option-reader.js';
 import {
@@ -38,7 +38,8 @@ import {
 } from './option-table.js';
 import { boolean } from './scalars.js';
 import { Secret } from './secret.js';
-import { findMistake, isUnset, unquote } from './spelling.js';
+import { findMistake, isPlaceholder, isUnset, unquote } from './spelling.js';
+import { GWYH_VISITOR } from './visitor-zone.js';
 import { localSeedPort } from './test-worker.js';
 import { warnOfUnknownCodes } from './muted-warnings.js';
 
@@ -87,11 +88,12 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
   checkNames(options, NODE_OPTION_PATHS);
   const givenLogger = withMethods('logger', options.logger ?? consoleLogger, ['log', 'warn', 'error']);
   const logger = createLog(givenLogger, options, environment);
-  // Comes first because a misspelled variable may explain an error below.
-  warnOfUnknownVariables(environment, logger);
   const keys = resolveKeys(options.keys, environment, logger);
   const bind = findValue('bind', options, environment);
   const peers = findValue('peers', options, environment);
+  const missing = [...(keys === undefined ? ['KEYS', 'KEYS_FILE'] : []), ...(peers === undefined ? ['PEERS'] : [])];
+  // A misspelled variable may explain an error below. A tool runs in the environment of an application, which may read it.
+  checkUnknownVariables(environment, options.zone === GWYH_VISITOR ? [] : missing, logger);
   const scalars = readOptions(NODE_OPTIONS, options, environment);
   warnOfUnknownCodes(scalars.mutedWarnings, logger);
   const network = withMethods('network', options.network ?? udpNetwork, NETWORK_METHODS);
@@ -151,7 +153,7 @@ function resolveBind(given: GivenValue | undefined, hasKeys: boolean, defaultPor
   throw new GwyhOptionsError(given.source, given.value, fix);
 }
 
-/** Nodes compare names byte for byte, so an odd spelling is kept and only warned about. */
+/** Nodes compare names byte for byte, so an odd spelling is never corrected. */
 function resolveName(path: 'zone' | 'cluster', option: unknown, variable: string | undefined, logger: Log): string {
   const name = option ?? (variable || 'default');
   const source = name === option ? path : variableOf(path);
@@ -160,7 +162,8 @@ function resolveName(path: 'zone' | 'cluster', option: unknown, variable: string
   }
   const mistake = findMistake(name);
   if (mistake !== undefined) {
-    logger.warn(
+    // A placeholder joins all environments that have the same gap, and separates this node from its own.
+    logger[path === 'cluster' && isPlaceholder(name) ? 'refuse' : 'warn'](
       'GWYH_CONFIG_NAME_SUSPICIOUS',
       `${source} ${describeValue(name)} ${mistake}. The name is used exactly as written, so nodes that spell it ` +
         `differently are in another ${path}. Correct it on all nodes together.`,

@@ -4,7 +4,7 @@ import { MAX_PARSED_LENGTH } from '../base/text-size.js';
 import type { Log } from '../base/log.js';
 import { variableOf, VARIABLES } from './option-table.js';
 import type { OptionParser } from './scalars.js';
-import { isUnset, nearestName } from './spelling.js';
+import { isTypoOf, isUnset, nearestName } from './spelling.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -80,8 +80,12 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
   [/^REGION$/i, 'ZONE'],
 ];
 
-/** Logs names only, because a value may be a key. */
-export function warnOfUnknownVariables(environment: Environment, logger: Log): void {
+/**
+ * Logs names only, because a value may be a key.
+ *
+ * @param missing The suffixes of the variables without which the node would run alone. A near miss of one fails the start.
+ */
+export function checkUnknownVariables(environment: Environment, missing: readonly string[], logger: Log): void {
   for (const name of Object.keys(environment).filter(each => /^GWYH_/i.test(each))) {
     const value = environment[name];
     // Windows ignores the case of variable names.
@@ -91,9 +95,12 @@ export function warnOfUnknownVariables(environment: Environment, logger: Log): v
     const nearest =
       SYNONYMS.find(([pattern]) => pattern.test(suffix))?.[1] ?? nearestName(suffix, VARIABLES.map(suffixOf));
     const hint = nearest === undefined ? `Known variables: ${VARIABLES.join(', ')}.` : `Did you mean GWYH_${nearest}?`;
-    logger.warn(
+    // Any other name may belong to the application, or to a newer release.
+    const isCertain =
+      nearest !== undefined && missing.includes(nearest) && (isTypoOf(nearest, suffix) || /^SEEDS?$/i.test(suffix));
+    logger[isCertain ? 'refuse' : 'warn'](
       'GWYH_CONFIG_UNKNOWN_VARIABLE',
-      `Ignoring unknown environment variable ${describeValue(name)}. ${hint}`,
+      `The environment variable ${describeValue(name)} is unknown, and has no effect. ${hint}`,
     );
   }
 }

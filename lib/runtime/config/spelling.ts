@@ -22,10 +22,15 @@ export function parseJsonArray(text: string): unknown[] | undefined {
 const REFERENCE = /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|^\$[A-Za-z_]\w*$|^%\w+%$|^<.*>$/;
 const MISSING_VALUE = /^(?:undefined|null|\[object \w+\]|(?:change|replace)[-_ ]?me)$/i;
 
+/** Whether the text is a template's reference, or what JavaScript prints for a missing value. */
+export function isPlaceholder(text: string): boolean {
+  const bare = unquote(text);
+  return REFERENCE.test(bare) || MISSING_VALUE.test(bare);
+}
+
 /** Describes a probable mistake in text that is used verbatim, without quoting the text. */
 export function findMistake(text: string): string | undefined {
-  const bare = unquote(text);
-  if (REFERENCE.test(bare) || MISSING_VALUE.test(bare)) return 'looks like a placeholder that was not replaced';
+  if (isPlaceholder(text)) return 'looks like a placeholder that was not replaced';
   if (text !== text.trim()) return 'starts or ends with whitespace or a line break';
   if (/^\[\s*["']|["']\s*\]$/.test(text)) return 'looks like part of a JSON array';
   if (/^["'“‘]|["'”’]$/.test(text)) return 'starts or ends with a quote';

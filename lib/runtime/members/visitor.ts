@@ -1,11 +1,7 @@
+import { GWYH_VISITOR } from '../config/visitor-zone.js';
 import type { MemberInfo } from './member-info.js';
 
-/**
- * The zone of tools that join a cluster, such as the command line. A tool that needs another zone has a tag of this name.
- *
- * @publicApi
- */
-export const GWYH_VISITOR = 'gwyh-visitor';
+export { GWYH_VISITOR };
 
 /**
  * Whether a member is a tool and not an instance of the application.

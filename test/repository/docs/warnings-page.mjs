@@ -5,7 +5,7 @@ const INTRODUCTION = `<!-- Generated from lib/warnings by "npm run docs". Do not
 Every warning and logged error ends with a code:
 
 \`\`\`text
-Ignoring unknown environment variable "GWYH_SEEDS". Did you mean GWYH_PEERS? [GWYH_CONFIG_UNKNOWN_VARIABLE]
+The environment variable "GWYH_REGION" is unknown, and has no effect. Did you mean GWYH_ZONE? [GWYH_CONFIG_UNKNOWN_VARIABLE]
 \`\`\`
 
 Search this page for the code to find the cause and the remedy. Base your alerts on codes, because the text of a message can change
@@ -21,7 +21,7 @@ GWYH_MUTED_WARNINGS=GWYH_CLUSTER_SINGLE_REPLICA,GWYH_CACHE_LOST_UPDATE
 \`\`\`
 
 The list applies to the node and to its caches, servers, clients and adapters, including those that have their own \`logger\`. Muting
-does not affect metrics or events.
+does not affect metrics or events. If a mistake fails the start with a code, muting that code accepts the mistake.
 `;
 
 export const WARNINGS_PAGE = 'docs/reference/warnings.md';

@@ -70,7 +70,7 @@ it('an adapter logs each error once per interval, unless it is muted', () => {
 });
 
 it('a warning about the options can be muted', () => {
-  vi.stubEnv('GWYH_SEEDS', 'a');
+  vi.stubEnv('GWYH_REGION', 'a');
   expect(createNode().calls).toHaveLength(1);
   expect(createNode({ mutedWarnings: ['GWYH_CONFIG_UNKNOWN_VARIABLE'] }).calls).toEqual([]);
 });

@@ -80,10 +80,17 @@ describe('target zones', () => {
 });
 
 describe('names', () => {
-  it.each(['"eu"', 'eu\n', ' ', '${REGION}', 'undefined', 'e\u200Bu'])('keep %j, with a warning', name => {
+  it.each(['"eu"', 'eu\n', ' ', 'e\u200Bu'])('keep %j, with a warning', name => {
     expect(resolve({ zone: name, cluster: name })).toMatchObject({ zone: name, cluster: name });
     expect(logger.of('warn')).toHaveLength(2);
     expect(logger.lines.join()).toMatch(/^[ -~]+$/);
+  });
+
+  it.each(['${STAGE}', 'shop-$(STAGE)', 'undefined'])('refuse %j for the cluster, unless the code is muted', name => {
+    expect(() => resolve({}, { GWYH_CLUSTER: name })).toThrow(/GWYH_CLUSTER.*placeholder.*NAME_SUSPICIOUS/);
+    expect(resolve({ cluster: name, mutedWarnings: ['GWYH_CONFIG_NAME_SUSPICIOUS'] }).cluster).toBe(name);
+    expect(resolve({ zone: name }).zone).toBe(name);
+    expect(logger.of('warn')).toEqual([expect.stringContaining('in another zone')]);
   });
 
   it('keep their quotes in GWYH_ZONE but not in GWYH_CLUSTER', () => {
@@ -105,10 +112,20 @@ describe('unknown variables', () => {
     ['GWYH_PORT', 'GWYH_BIND'],
     ['gwyh_zone', 'GWYH_ZONE'],
   ])('%s suggests %s', (name, nearest) => {
-    resolve({}, { [name]: '7000' });
+    resolve({ keys: `hex:${'5a'.repeat(32)}`, peers: [] }, { [name]: '7000' });
     expect(logger.lines).toEqual([
-      `warn Ignoring unknown environment variable "${name}". Did you mean ${nearest}? [GWYH_CONFIG_UNKNOWN_VARIABLE]`,
+      `warn The environment variable "${name}" is unknown, and has no effect. Did you mean ${nearest}? [GWYH_CONFIG_UNKNOWN_VARIABLE]`,
     ]);
+  });
+
+  it.each(['GWYH_KEY', 'GWYH_KEYFILE', 'GWYH_PEER', 'GWYH_SEEDS', 'gwyh_peers'])(
+    '%s fails the start of a node that lacks that setting',
+    name => expect(() => resolve({}, { [name]: 'a' })).toThrow(/Did you mean GWYH_(KEYS|PEERS).*UNKNOWN_VARIABLE/),
+  );
+
+  it.each(['GWYH_KEYS_OLD', 'GWYH_PEERS_SERVICE', 'GWYH_NODES', 'GWYH_PORT'])("%s may be the application's", name => {
+    resolve({}, { [name]: 'a' });
+    expect(logger.of('warn')).toEqual([expect.stringContaining(name)]);
   });
 
   it('do not include Kubernetes service links', () => {
