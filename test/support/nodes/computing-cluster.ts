@@ -5,14 +5,21 @@ import { DedicatedCpu } from '../../programs/simulator/nodes/cpu.js';
 import { EventLoop } from '../../programs/simulator/nodes/event-loop.js';
 import { NodeCluster } from './node-cluster.js';
 
-/** Instances with a server and a client, whose handlers can block their event loop in virtual time. */
-export function createComputingCluster() {
+const TURN_MS = 0.03;
+
+/**
+ * Instances with a server and a client, whose handlers can block their event loop in virtual time.
+ *
+ * @param options.hasRealTurns lets a node wait for promise callbacks within a turn, and lets its turns take time.
+ */
+export function createComputingCluster({ hasRealTurns = false } = {}) {
   const cluster = Object.assign(new NodeCluster(1, { conditions: { latencyMs: 0.2 } }), { stepMs: 5 });
 
   /** `setUp` adds handlers. The instance has not joined yet. */
   async function start(service, setUp = _instance => {}, { server: serverOptions = {}, ...own } = {}) {
     const { instance, options } = cluster.prepare({ service, ...own });
     const loop = new EventLoop(cluster.network, new DedicatedCpu(cluster.network), 0);
+    if (hasRealTurns) useRealTurns(loop);
     const node = new GwyhNode({ ...options, network: loop.network });
     const shared = { logger: instance.logger, requests: true };
     const server = new GwyhServer(node, { ...shared, ...serverOptions });
@@ -43,6 +50,16 @@ export function createComputingCluster() {
   }
 
   return { cluster, start };
+}
+
+function useRealTurns(loop) {
+  const { endOfTurn } = loop.network;
+  loop.network.afterReactions = loop.afterCallback;
+  loop.network.endOfTurn = callback =>
+    endOfTurn(() => {
+      loop.compute(TURN_MS);
+      callback();
+    });
 }
 
 export const upTo = count => Array.from({ length: count }, (_, i) => i);

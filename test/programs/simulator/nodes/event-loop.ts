@@ -17,6 +17,7 @@ export class EventLoop {
   private readonly timers = new Set<Callback>();
   private readonly reads: Callback[] = [];
   private readonly immediates: Callback[] = [];
+  private readonly reactions: Callback[] = [];
   /** What the process has done to its socket ahead of the network's clock, oldest first. */
   private readonly output: Callback[] = [];
   private isAwake = false;
@@ -42,6 +43,11 @@ export class EventLoop {
   run(callback: Callback): void {
     this.enqueue(this.reads, callback);
   }
+
+  /** For a network's `afterReactions`: runs the callback as soon as the current one has returned. */
+  readonly afterCallback = (callback: Callback): void => {
+    if (this.reactions.push(callback) === 1) this.virtual.endOfTurn(() => this.runReactions());
+  };
 
   /**
    * Blocks the process for this many ms of CPU time, like a handler that computes. Its own clock advances at once. Its
@@ -139,8 +145,13 @@ export class EventLoop {
       const next = callbacks.next();
       if (next.done) return onDone();
       next.value();
+      this.runReactions();
     }
     this.virtual.schedule(this.computesUntil, () => this.runEach(callbacks, onDone));
+  }
+
+  private runReactions(): void {
+    while (this.reactions.length > 0) this.reactions.shift()!();
   }
 
   private endTurn(): void {
