@@ -98,6 +98,8 @@ describe('an instance that leaves', () => {
   });
 });
 
+const within = (cache, path) => path.reduce((parent, name) => parent.namespace(name), cache);
+
 describe('an instance that leaves during a large transaction', () => {
   const ROWS = 6_000;
   const PLACES = {
@@ -107,7 +109,6 @@ describe('an instance that leaves during a large transaction', () => {
     prices: ['products', 'prices'],
     root: [],
   };
-  const within = (cache, path) => path.reduce((parent, name) => parent.namespace(name), cache);
 
   it.each([
     ['clears the namespace that it has written most', () => ['products'], ['orders', 'root']],
