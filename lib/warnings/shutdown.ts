@@ -4,8 +4,8 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
   GWYH_SHUTDOWN_HOOKS_DISABLED: {
     cause:
       'An HTTP application or a microservice has a cluster key, but nothing listens for SIGTERM. Each deploy looks ' +
-      'like a crash: the last events and invalidations can be lost, the caches of the other instances expire their ' +
-      'entries early, and loads roughly double for some minutes.',
+      'like a crash: the caches of the other instances expire their entries early, and loads roughly double for some ' +
+      'minutes.',
     remedy: 'Call `app.enableShutdownHooks()` in `main.ts`, or call `app.close()` in your own signal handler.',
   },
   GWYH_SHUTDOWN_INTERRUPTED: {

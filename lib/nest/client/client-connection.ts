@@ -2,6 +2,7 @@ import type { ReplaySubject } from 'rxjs';
 import type { GwyhNode } from '../../runtime/index.js';
 import { followStatus, type GwyhStatus } from '../monitoring/gwyh.events.js';
 import { type Expectation, InFlight, type TransportInternals, transportInternalsOf } from '../../runtime/internal.js';
+import { stopOnUnhandledSigterm } from '../shutdown/unhandled-sigterm.js';
 
 interface Attachment {
   readonly node: GwyhNode;
@@ -15,17 +16,20 @@ export class ClientConnection {
   isConnected = false;
   private current: Attachment | undefined;
   private endStatus: (() => void) | undefined;
+  private ignoreSigterm: (() => void) | undefined;
 
   /**
    * @param getNode Called on first use, and again after {@link closeNode}.
    * @param connect The client's method, which a subclass may override.
    * @param expected What each node of the client is told to expect.
+   * @param closeOwnNode Given if the client creates its own node.
    */
   constructor(
     private readonly getNode: () => GwyhNode,
     private readonly status$: ReplaySubject<GwyhStatus>,
     readonly connect: () => Promise<void>,
     private readonly expected: readonly Expectation[],
+    private readonly closeOwnNode?: () => Promise<void>,
   ) {}
 
   get node(): GwyhNode {
@@ -45,6 +49,8 @@ export class ClientConnection {
     const node = this.getNode();
     transportInternalsOf(node).expectGroups(this.expected);
     this.current = { node, internals: transportInternalsOf(node) };
+    if (this.closeOwnNode !== undefined)
+      this.ignoreSigterm = stopOnUnhandledSigterm({ node, close: this.closeOwnNode });
     return this.current;
   }
 
@@ -60,6 +66,7 @@ export class ClientConnection {
   }
 
   async closeNode(): Promise<void> {
+    this.ignoreSigterm?.();
     await this.current?.node.close();
     this.current = undefined;
   }

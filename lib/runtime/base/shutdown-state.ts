@@ -10,6 +10,8 @@ export type ShutdownPhase = (typeof TRACKS)[number][number];
 
 /** How far a node's shutdown has got. Only `Shutdown` advances it. */
 export class ShutdownState {
+  /** Whether the members must take this node's end for a crash, although it hands its messages over. */
+  isLeaveHidden = false;
   private readonly reachedAt = new Map<ShutdownPhase, number>();
 
   constructor(private readonly closeTimeoutMs: number) {}

@@ -152,7 +152,7 @@ export class OwnHandlers {
       ...(isHeir && { heir: true }),
       ...(isHeir && this.shutdown.hasReached('offeringEvents') && { closing: true }),
       ...(this.shutdown.hasReached('draining') && !isEmpty && { draining: true }),
-      ...(this.shutdown.hasReached('endAnnounced') && { ending: true }),
+      ...(this.shutdown.hasReached('endAnnounced') && !this.shutdown.isLeaveHidden && { ending: true }),
     };
   }
 

@@ -1,0 +1,87 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import { isTestWorker, transportInternalsOf, udpNetwork } from '../../runtime/internal.js';
+
+/** What a shell reports for a process that SIGTERM has ended. */
+const SIGTERM_EXIT_CODE = 143;
+
+/** How the owner of a node stops it. Both steps must have deadlines. */
+export interface StopSteps {
+  readonly node: GwyhNode;
+  finishHandlers?(): Promise<void>;
+  /** Follows the handlers of all nodes, since a handler may emit through another one. */
+  close(): Promise<void>;
+}
+
+const owners = new Set<StopSteps>();
+/** After a signal, the listener is never added again. */
+let state: 'idle' | 'listening' | 'signalled' = 'idle';
+
+/**
+ * Takes the steps if SIGTERM is about to end the process because nothing else listens for it, and then raises the signal
+ * again. Returns a function that undoes this.
+ */
+export function stopOnUnhandledSigterm(steps: StopSteps): () => void {
+  // A test runner ends its workers with SIGTERM, and should not wait for the applications that a test has left open.
+  if (steps.node.clock !== udpNetwork || isTestWorker(process.env)) return () => undefined;
+  if (state === 'idle') listen();
+  owners.add(steps);
+  return () => {
+    owners.delete(steps);
+    if (owners.size === 0 && state === 'listening') stopListening();
+  };
+}
+
+/** Whether the application or another library listens for SIGTERM. */
+export function hasOtherSigtermListener(): boolean {
+  return process.listenerCount('SIGTERM') > Number(state === 'listening');
+}
+
+function listen(): void {
+  state = 'listening';
+  process.prependListener('SIGTERM', onSigterm);
+  process.on('newListener', stayFirst);
+}
+
+function stopListening(): void {
+  state = 'idle';
+  process.off('newListener', stayFirst);
+  process.off('SIGTERM', onSigterm);
+}
+
+/** An earlier listener could remove itself before it is counted, or count ours and leave the exit to it. */
+function stayFirst(event: string | symbol): void {
+  if (event !== 'SIGTERM') return;
+  queueMicrotask(() => {
+    if (state !== 'listening' || process.listeners('SIGTERM')[0] === onSigterm) return;
+    stopListening();
+    listen();
+  });
+}
+
+/** Removes itself, so that other listeners see what they would without it, and a second signal ends the process. */
+function onSigterm(): void {
+  stopListening();
+  state = 'signalled';
+  if (!hasOtherSigtermListener()) void stopAll().finally(raiseAgain);
+}
+
+async function stopAll(): Promise<void> {
+  const first = takeOwners();
+  await Promise.allSettled(first.map(steps => steps.finishHandlers?.()));
+  // A handler may have been the first to use a client.
+  await Promise.allSettled([...first, ...takeOwners()].map(steps => steps.close()));
+}
+
+/** Hides each leave, because the signal will cut off the application's own jobs, and one may owe an invalidation. */
+function takeOwners(): StopSteps[] {
+  const taken = [...owners];
+  owners.clear();
+  for (const { node } of taken) transportInternalsOf(node).hideLeave();
+  return taken;
+}
+
+function raiseAgain(): void {
+  process.kill(process.pid, 'SIGTERM');
+  // The first process of a container ignores a signal for which it has no listener.
+  if (!hasOtherSigtermListener()) process.exit(SIGTERM_EXIT_CODE);
+}

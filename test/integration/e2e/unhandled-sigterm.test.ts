@@ -1,0 +1,66 @@
+import 'reflect-metadata';
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout as pause } from 'node:timers/promises';
+import { lastValueFrom } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
+
+const PATIENT = { timeout: 10_000 };
+
+/** Starts the application, has it begin a job and a request, and sends SIGTERM. */
+async function signalBusyApp(settings = {}) {
+  const logger = { log() {}, warn() {}, error() {} };
+  const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], logger });
+  onTestFinished(() => node.close());
+  const seen = [];
+  const server = new GwyhServer(node, { logger });
+  server.addHandler('job.done', async () => void seen.push('job done'), true);
+  await new Promise(resolve => server.listen(resolve));
+  node.on('left', () => seen.push('left'));
+
+  const argument = JSON.stringify({ peer: `127.0.0.1:${node.address.port}`, ...settings });
+  const env = { ...process.env, VITEST_WORKER_ID: undefined };
+  const child = fork(new URL('fixtures/app-without-hooks.mjs', import.meta.url), [argument], { env, execArgv: [] });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const endedBy = once(child, 'close').then(([, signal]) => signal);
+  const [{ url }] = await once(child, 'message');
+  child.on('message', text => seen.push(text));
+
+  const worker = new GwyhClientProxy(node, { requests: true, logger }).forService('worker');
+  worker.emit('job', 1);
+  const ask = () => lastValueFrom(worker.send('ask', 1)).catch(error => error.name);
+  const reply = ask();
+  const page = url && fetch(`${url}/slow`).then(response => response.text(), String);
+  await expect.poll(() => seen, PATIENT).toHaveLength(url ? 3 : 2);
+  seen.length = 0;
+  child.kill('SIGTERM');
+  await pause(200);
+  return { child, seen, url, ask, reply, page, endedBy };
+}
+
+describe('SIGTERM without shutdown hooks', () => {
+  it.each([
+    ['GwyhModule', {}, 'page'],
+    ['a standalone server and client', { isStandalone: true }, undefined],
+  ])('finishes the work of %s, runs no hook, announces no leave, and ends the process', async (_, settings, text) => {
+    const { child, seen, reply, page, endedBy } = await signalBusyApp(settings);
+    child.send('finish');
+    expect([await reply, await page, await endedBy]).toEqual(['answer', text, 'SIGTERM']);
+    await pause(100);
+    expect(seen).toEqual(['job done']);
+  });
+
+  it('refuses new HTTP requests, and ends the process at once the second time', async () => {
+    const { child, url, endedBy } = await signalBusyApp();
+    await expect(fetch(url)).rejects.toThrow('fetch failed');
+    child.kill('SIGTERM');
+    expect(await Promise.race([endedBy, pause(3_000)])).toBe('SIGTERM');
+  });
+
+  it('is left to any other listener', async () => {
+    const { child, seen, url, ask } = await signalBusyApp({ hasListener: true });
+    child.send('finish');
+    expect([await ask(), (await fetch(url)).status, seen[0]]).toEqual(['answer', 404, 'own listener ran']);
+  });
+});
