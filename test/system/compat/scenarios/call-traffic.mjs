@@ -39,7 +39,8 @@ export class CallTraffic {
     for (const node of nodes) this.#rounds.set(node, undefined);
     for (const node of nodes) void this.#run(node);
 
-    const before = new Map(this.#counts);
+    // Each round has one kind of invalidation, so waiting for all kinds again would take long.
+    const before = new Map([...this.#counts].filter(([key]) => !key.startsWith('invalidation')));
     const versions = [...new Set(this.#cluster.running.map(({ version }) => version))];
     const expected = [...Object.keys(EXCHANGES), 'sendAll', ...CONCURRENT_INVALIDATIONS.map(nameOf)].flatMap(kind =>
       versions.flatMap(from => versions.filter(to => to !== from).map(to => keyOf(kind, from, to))),
