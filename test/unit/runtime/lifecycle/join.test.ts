@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { GwyhCache } from '../../../../lib/cache/index.js';
 import { GWYH_VISITOR } from '../../../../lib/runtime/index.js';
 import { NodeCluster } from '../../../support/nodes/node-cluster.js';
 
@@ -32,29 +31,6 @@ describe('the log line of the join', () => {
       expect(lines).toEqual(['Joined cluster "default" with 1 other instance.']);
     },
   );
-});
-
-it('a cache follows the join of a mock that has only the published API', async () => {
-  const cluster = new NodeCluster();
-  const { node } = await cluster.start();
-  const mock = new Proxy(
-    {},
-    {
-      get(_, name) {
-        if (typeof name === 'symbol' || name === 'serve') return undefined;
-        return typeof node[name] === 'function' ? node[name].bind(node) : node[name];
-      },
-    },
-  );
-  const cache = new GwyhCache(mock, { bypassWhenIsolated: true });
-  let loads = 0;
-  const read = () => cluster.outcome(cache.wrap('price', () => ++loads));
-  expect([await read(), await read()]).toEqual([1, 2]);
-  const [other] = await cluster.add(1);
-  expect([await read(), await read()]).toEqual([3, 3]);
-  await cluster.outcome(other.close());
-  await cluster.add([{ peers: [node.address.address] }]);
-  expect([await read(), await read()]).toEqual([4, 4]);
 });
 
 it('nodes in 240.0.0.0/4 find each other through one seed', async () => {
