@@ -39,7 +39,7 @@ export function findFlows(services: ReadonlyMap<string, readonly Observation[]>)
       );
       const handlers = to.handlers.filter(handler => emitted.some(([name]) => handles(handler, name)));
       const outcome = figuresOf(handlers.flatMap(({ pattern }) => to.handled.get(pattern) ?? []));
-      // An instance does not usually get its own events.
+      // With `deliverToSelf: false`, an instance does not get its own events.
       if (emitted.length === 0 || (from === to && from.isAlone && outcome.perSecond === 0)) return flows;
       const sent = emitted.flatMap(([, rows]) => rows);
       const offered = sum(

@@ -90,7 +90,7 @@ export interface GwyhNodeOptions {
    * its own events. Default: true.
    */
   ordered?: boolean;
-  /** Whether the node's own broadcasts also reach its own handlers. Default: false. */
+  /** Whether the sender's own handlers run too. Default: true for `emit()`, and false for `broadcast()`. */
   deliverToSelf?: boolean;
   /** For monitoring tools: the node sees members and makes requests, but sends and receives no events. Default: false. */
   observer?: boolean;

@@ -38,9 +38,9 @@ export interface ChangeOutcome {
   readonly emitter: Homie;
   readonly product: Product;
   readonly arrivals: readonly Arrival[];
-  /** What the emitter itself served afterwards, and how often its own event came back to it: never, one hopes. */
+  /** What the emitter itself served afterwards, and how often it handled its own event, which should be once. */
   readonly ownAfter: Served;
-  readonly echoes: number;
+  readonly ownRuns: number;
 }
 
 /** Changes a product at one homie and follows the event to all others. */
@@ -70,17 +70,17 @@ export async function changeProduct(
       return { homie, received, before: before.get(homie)!, after: await read(homie, productId) };
     }),
   );
-  const outcome = { emitter, product, arrivals, ownAfter: await read(emitter, productId), echoes: 0 };
+  const outcome = { emitter, product, arrivals, ownAfter: await read(emitter, productId), ownRuns: 0 };
   return countAgain(outcome);
 }
 
 /** The same outcome with the arrivals counted anew: a second copy of an event may come later than the first. */
 export async function countAgain(outcome: ChangeOutcome): Promise<ChangeOutcome> {
   const count = (homie: Homie) => homie.http.invalidations(outcome.product.revision);
-  const [echoes, ...received] = await Promise.all([outcome.emitter, ...outcome.arrivals.map(a => a.homie)].map(count));
+  const [own, ...received] = await Promise.all([outcome.emitter, ...outcome.arrivals.map(a => a.homie)].map(count));
   return {
     ...outcome,
-    echoes: echoes!.length,
+    ownRuns: own!.length,
     arrivals: outcome.arrivals.map((arrival, i) => ({ ...arrival, received: received[i]! })),
   };
 }

@@ -13,12 +13,12 @@ export function servesNewProduct({ product }: ChangeOutcome, { before, after }: 
 
 /** Everything that went wrong, a line each. */
 export function problemsOf(outcome: ChangeOutcome): string[] {
-  const { emitter, product, ownAfter, echoes } = outcome;
+  const { emitter, product, ownAfter, ownRuns } = outcome;
   const problems = outcome.arrivals.flatMap(arrival => {
     const way = `${emitter.name} -> ${arrival.homie.name}: cache.invalidate of "${product.id}"`;
     return [...arrivalProblems(outcome, arrival), ...cacheProblems(outcome, arrival)].map(line => `${way} ${line}`);
   });
-  if (echoes > 0) problems.push(`${emitter.name}: its own event came back to it ${echoes} times`);
+  if (ownRuns !== 1) problems.push(`${emitter.name}: handled its own event ${ownRuns} times`);
   if (staleParts(ownAfter, product).length > 0) {
     problems.push(`${emitter.name}: serves the old "${product.id}" after changing it`);
   }

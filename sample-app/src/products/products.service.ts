@@ -3,20 +3,19 @@ import { GwyhClientProxy, GwyhRecordBuilder } from 'nestjs-gwyh';
 import { GwyhCache, GwyhCached, GwyhInvalidates } from 'nestjs-gwyh/cache';
 import { lastValueFrom } from 'rxjs';
 import { CACHE_INVALIDATE, type CacheInvalidation, EMITTED_AT } from './cache-invalidation.js';
-import { labelKey, PriceLabels } from './price-labels.js';
+import { labelKey } from './price-labels.js';
 import { ProductStore } from './product-store.js';
 import type { Product, ProductChange, ProductView } from './product.js';
 import { ProductsGateway } from './products.gateway.js';
 
 const productKey = (id: string): string => `product:${id}`;
 
-/** Reads products through the cache, and notifies the other instances of changes. */
+/** Reads products through the cache, and notifies all instances of changes. */
 @Injectable()
 export class ProductsService {
   constructor(
     private readonly store: ProductStore,
     private readonly cache: GwyhCache,
-    private readonly labels: PriceLabels,
     private readonly gossip: GwyhClientProxy,
     private readonly gateway: ProductsGateway,
   ) {}
@@ -31,10 +30,8 @@ export class ProductsService {
   /** If the emit fails, the request fails although the product is stored. Retrying is safe. */
   async change(id: string, change: ProductChange): Promise<Product> {
     const product = await this.write(id, change);
-    // `GwyhCache` needs no more than that. The labels need an event, which reaches only the other instances.
-    const key = labelKey(id);
-    this.labels.drop(key);
-    await this.emitChange({ key, revision: product.revision });
+    // `GwyhCache` needs no more than that. The labels need an event.
+    await this.emitChange({ key: labelKey(id), revision: product.revision });
     this.gateway.announce(product);
     return product;
   }

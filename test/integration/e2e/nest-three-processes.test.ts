@@ -78,16 +78,16 @@ describe('three Nest processes', () => {
     await Promise.all([a, b, c].map(node => node?.kill()));
   });
 
-  it('handle each event exactly once in the two that did not emit it', async () => {
+  it('handle each event exactly once, also in the one that emitted it', async () => {
     for (const [from, others] of [
       [a, [b, c]],
       [b, [a, c]],
       [c, [a, b]],
     ] as const) {
       await from.emit('ping', from.id);
-      await passMarker(from, [...others], `ping of ${from.id}`);
+      await passMarker(from, [from, ...others], `ping of ${from.id}`);
       const counts = [a, b, c].map(node => node.events('ping').filter(({ data }) => data === from.id).length);
-      expect(counts).toEqual([a, b, c].map(node => (node === from ? 0 : 1)));
+      expect(counts).toEqual([1, 1, 1]);
     }
   });
 
@@ -191,7 +191,7 @@ describe('three Nest processes', () => {
   });
 
   it('go on without the one that left', async () => {
-    await b.ask('finish');
+    await Promise.all([a, b].map(node => node.ask('finish')));
     await b.emit('any', 'to a');
     await a.emit('any', 'to b');
     const heard = [a.first('event', ({ data }) => data === 'to a'), b.first('event', ({ data }) => data === 'to b')];
@@ -200,9 +200,9 @@ describe('three Nest processes', () => {
   });
 });
 
-describe('a Nest process with deliverToSelf', () => {
+describe('a Nest process that runs alone', () => {
   it('handles its own events, once, as the others do', async () => {
-    const own = await NodeProcess.start({ deliverToSelf: true, zone: 'own' });
+    const own = await NodeProcess.start({ zone: 'own' });
     try {
       await own.emit('ping', 'to myself');
       const event = await own.first('event', ({ data }) => data === 'to myself');

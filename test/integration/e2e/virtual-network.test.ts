@@ -52,13 +52,12 @@ it('three applications gossip in one process, on a lossy network, without socket
     await network.run(50);
   }
   await network.run(10_000);
-  for (const { handled } of [first, third]) {
+  for (const { handled } of nodes) {
     expect(handled.map(({ data }) => (data as { key: number }).key).sort((a, b) => a - b)).toEqual(
       Array.from({ length: 20 }, (_, i) => i),
     );
     expect(new Set(handled.map(({ zone }) => zone))).toEqual(new Set(['b']));
   }
-  expect(second.handled).toEqual([]);
 
   const left: string[] = [];
   first.node.on('left', member => left.push(member.id));

@@ -30,8 +30,8 @@ it('five processes rotate keys by file under traffic and lose nothing', { timeou
   expect(total).toBeGreaterThan(1_000);
   await eventually(async () => {
     for (const state of await all('state')) {
-      const expected = total - state.sent;
-      expect(state).toMatchObject({ received: expected, broadcastsDelivered: expected, missed: 0, keyFileInvalid: 0 });
+      const broadcastsDelivered = total - state.sent;
+      expect(state).toMatchObject({ received: total, broadcastsDelivered, missed: 0, keyFileInvalid: 0 });
       expect(state.logs).not.toContain('down');
     }
   });

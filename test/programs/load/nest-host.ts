@@ -92,7 +92,8 @@ const commands = {
   /** Returns the port. */
   async start(number: number, options: GwyhModuleOptions): Promise<number> {
     self = number;
-    @Module({ imports: [GwyhModule.forRoot(options)], controllers: [LoadController] })
+    // Only the events that cross the network are counted.
+    @Module({ imports: [GwyhModule.forRoot({ ...options, deliverToSelf: false })], controllers: [LoadController] })
     class LoadModule {}
     // Standard output is for the result.
     app = await NestFactory.createApplicationContext(LoadModule, {

@@ -1,6 +1,6 @@
 import { Injectable } from '@nestjs/common';
 import { describe, expect, it } from 'vitest';
-import { GwyhClientProxy } from '../../../lib/index.js';
+import { encodeEvent, GwyhClientProxy } from '../../../lib/index.js';
 import { undeliveredBy } from '../../support/nodes/deployment.js';
 import { createAppCluster, on, settle, startApp } from './applications.js';
 
@@ -10,14 +10,14 @@ const EXPIRY_MS = 70_000;
 const createCluster = () => Object.assign(createAppCluster(), { stepMs: 500 });
 
 describe.each([
-  ['in its queue group', { queue: 'mail' }, {}],
-  ['through deliverToSelf', {}, { deliverToSelf: true }],
-])('an instance that handles its own event %s', (_, extras, options) => {
+  ['in its queue group', { queue: 'mail' }],
+  ['outside a group', {}],
+])('an instance that handles its own event %s', (_, extras) => {
   async function start(own = {}) {
     const cluster = createCluster();
     const handled = [];
     const handlers = [on('mail', extras, data => void handled.push(data))];
-    const instance = await startApp(cluster, 'shop', handlers, { ...options, ...own });
+    const instance = await startApp(cluster, 'shop', handlers, own);
     const close = async (afterMs: number) => {
       await cluster.pass(afterMs);
       await settle(cluster, instance.app.close());
@@ -88,9 +88,9 @@ describe.each([
   });
 });
 
-it('an instance that has lost its members warns of an event that only deliverToSelf delivered', async () => {
+it('an instance that has lost its members warns of an event that only it has handled', async () => {
   const cluster = createCluster();
-  const instance = await startApp(cluster, 'shop', [on('changed', {}, () => {})], { deliverToSelf: true });
+  const instance = await startApp(cluster, 'shop', [on('changed', {}, () => {})]);
   await startApp(cluster, 'audit');
   await cluster.pass(3_000);
   cluster.network.partition([instance.host]);
@@ -100,14 +100,14 @@ it('an instance that has lost its members warns of an event that only deliverToS
   expect(undeliveredBy(instance)).toBe(1);
 });
 
-it('an emitter with deliverToSelf logs only the patterns that no instance handles', async () => {
+it('an emitter logs only the patterns that no instance handles', async () => {
   const cluster = createCluster();
   const handled = [];
   const lines = [];
   const keep = line => void lines.push(line);
   await startApp(cluster, 'mail', [on('order.created', {}, data => void handled.push(data))]);
   const logger = { debug: keep, log: keep, warn: keep, error: keep };
-  const emitter = await startApp(cluster, 'shop', [], { deliverToSelf: true, logger });
+  const emitter = await startApp(cluster, 'shop', [], { logger });
   await cluster.pass(3_000);
   emitter.client.emit('order.created', 1);
   emitter.client.emit('order.craeted', 2);
@@ -118,32 +118,36 @@ it('an emitter with deliverToSelf logs only the patterns that no instance handle
   ]);
 });
 
-describe.each([
-  ['has always been alone', 'warn'],
-  ['has been left alone', 'warn'],
-  ['runs beside another service', 'log'],
-])('an emitter that %s', (situation, level) => {
-  async function hintsAfter(pattern: string, options = {}) {
-    const cluster = createCluster();
-    const lines = [];
-    const logger = { log() {}, warn() {}, error() {}, [level]: line => void lines.push(line) };
-    const emitter = await startApp(cluster, 'shop', [on('mail', {}, () => {})], { logger, ...options });
-    const other = situation === 'has always been alone' ? undefined : await startApp(cluster, 'audit');
-    await cluster.pass(3_000);
-    if (situation === 'has been left alone') await settle(cluster, other.app.close());
-    await cluster.pass(3_000);
-    emitter.client.emit(pattern, 1);
-    await cluster.pass(500);
-    await settle(cluster, emitter.app.close());
-    return lines.filter(line => line.includes('"deliverToSelf"'));
+it('an instance does not warn if its start takes a minute after it has emitted', async () => {
+  const cluster = createCluster();
+  const handled = [];
+  @Injectable()
+  class Seeder {
+    constructor(private readonly client: GwyhClientProxy) {}
+
+    async onModuleInit() {
+      this.client.emit('mail', 1);
+      await cluster.pass(60_000);
+    }
   }
+  const handlers = [on('mail', {}, data => void handled.push(data))];
+  const instance = await startApp(cluster, 'shop', handlers, { providers: [Seeder] });
+  await cluster.pass(500);
+  expect([handled, instance.warnings, cluster.missed]).toEqual([[1], [], []]);
+});
 
-  it('names deliverToSelf if it has the only handler of its event', async () => {
-    expect(await hintsAfter('mail')).toHaveLength(1);
-  });
-
-  it('does not name deliverToSelf if the option is set, or would not help', async () => {
-    expect(await hintsAfter('mail', { deliverToSelf: true })).toEqual([]);
-    expect(await hintsAfter('other')).toEqual([]);
-  });
+it.each([
+  [undefined, ['emit']],
+  [true, ['emit', 'broadcast']],
+  [false, []],
+])('with deliverToSelf %s, a sender handles its own %j', async (deliverToSelf, expected) => {
+  const cluster = createCluster();
+  const [own, other] = [[], []];
+  const sender = await startApp(cluster, 'shop', [on('changed', {}, data => void own.push(data))], { deliverToSelf });
+  await startApp(cluster, 'shop', [on('changed', {}, data => void other.push(data))]);
+  await cluster.pass(3_000);
+  sender.client.emit('changed', 'emit');
+  void sender.client.unwrap().broadcast(encodeEvent('changed', 'broadcast'));
+  await cluster.pass(500);
+  expect([own, other, sender.warnings]).toEqual([expected, ['emit', 'broadcast'], []]);
 });

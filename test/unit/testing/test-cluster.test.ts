@@ -37,7 +37,7 @@ it('isolates clusters from the configured network and from each other', async ()
   ]);
   one.apps[0].get(GwyhClientProxy).emit('wait', 50);
   await Promise.all([one.settle(), other.settle()]);
-  expect([...seen(one), ...seen(other)]).toEqual([[], [50], [50], [], []]);
+  expect([...seen(one), ...seen(other)]).toEqual([[50], [50], [50], [], []]);
   expect(bind).not.toHaveBeenCalled();
 });
 

@@ -123,6 +123,8 @@ export class Cluster {
       bind: `${address}:${PORT}`,
       peers: [`${SEED_NAME}:${PORT}`],
       service,
+      // The figures are about the network, and every release must do the same work.
+      deliverToSelf: false,
       zone: `zone-${this.paths.zoneOf(host)}`,
     };
   }

@@ -41,7 +41,7 @@ class Handlers {
 }
 
 @Module({
-  imports: [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], requests: true, deliverToSelf: true })],
+  imports: [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], requests: true })],
   controllers: [Handlers],
 })
 class AppModule {

@@ -28,7 +28,11 @@ afterEach(() => jest.useRealTimers());
 it.each(['useRealTimers', 'useFakeTimers'])('delivers Date, Buffer and Map and closes with %s', async timers => {
   jest[timers]();
   const first = await start({});
-  const second = await start({ offload: false, peers: [`127.0.0.1:${first.get(GwyhNode).address.port}`] });
+  const second = await start({
+    offload: false,
+    deliverToSelf: false,
+    peers: [`127.0.0.1:${first.get(GwyhNode).address.port}`],
+  });
   try {
     await Promise.all([first, second].map(app => app.get(GwyhNode).ready()));
     expect(first.get(GwyhNode).metrics().socketOffload).toBe(process.platform === 'linux' ? 1 : 0);

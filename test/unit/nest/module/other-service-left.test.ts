@@ -9,21 +9,15 @@ async function leaveAlone(cluster: NodeCluster) {
   await cluster.pass(1_000, 100);
 }
 
-it.each([
-  ['its replica', 'shop', []],
-  ['another service', 'billing', [expect.stringMatching(/had shut down.*"deliverToSelf"/)]],
-])(
-  'an event that its emitter handles is a loss only if that never had a replica: %s left',
-  async (_, service, lines) => {
-    const { cluster, start } = createComputingCluster();
-    const shop = await start('shop', ({ onEvent }) => onEvent('changed', 0));
-    await start(service, ({ onEvent }) => onEvent('changed', 0));
-    await leaveAlone(cluster);
-    void shop.emit('changed', 1);
-    await cluster.pass(20_000, 500);
-    expect(shop.warnings).toEqual(lines);
-  },
-);
+it.each(['shop', 'billing'])('an event that its emitter handles is no loss after %s has left', async service => {
+  const { cluster, start } = createComputingCluster();
+  const shop = await start('shop', ({ onEvent }) => onEvent('changed', 0));
+  await start(service, ({ onEvent }) => onEvent('changed', 0));
+  await leaveAlone(cluster);
+  void shop.emit('changed', 1);
+  await cluster.pass(20_000, 500);
+  expect(shop.warnings).toEqual([]);
+});
 
 it('a broadcast of a node that listens to all is no loss after another service has left', async () => {
   const cluster = new NodeCluster();

@@ -119,7 +119,10 @@ describe.each(['onModuleInit', 'onApplicationBootstrap'])('requests during %s', 
       [2, 0],
       [1, 0],
     ]);
-    expect(services.map(({ events }) => events)).toEqual([[1], [0]]);
+    expect(services.map(({ events }) => events)).toEqual([
+      [1, 0],
+      [0, 1],
+    ]);
   });
 
   it('go to an initialised replica if there is one', async () => {

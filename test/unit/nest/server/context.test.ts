@@ -20,5 +20,6 @@ it("a context's args hold the pattern and the headers, as interceptors for NATS 
   expect(seen).toEqual([
     ['order.find', {}],
     ['order.created', { tenant: 'a' }],
+    ['order.created', { tenant: 'a' }],
   ]);
 });

@@ -29,7 +29,7 @@ async function start(options = {}, metadata = {}, create = context) {
     handler(EventPattern('paid'), () => calls.push('paid')),
     handler(MessagePattern('mail.*'), () => calls.push('mail')),
   ];
-  const imports = [GwyhModule.forRoot({ requests: true, wildcards: true, deliverToSelf: true, logger, ...options })];
+  const imports = [GwyhModule.forRoot({ requests: true, wildcards: true, logger, ...options })];
   const cluster = await startCluster(1, () => create(moduleOf({ imports, controllers, ...metadata })));
   return { cluster, logger, calls, client: cluster.apps[0].get(GwyhClientProxy) };
 }
@@ -96,7 +96,9 @@ describe('skipped global enhancers', () => {
 
 it('warns once of an event that meets only a @MessagePattern()', async () => {
   const { cluster, client, logger, calls } = await start();
-  for (const pattern of ['paid', 'other', 'mail.send', 'mail.send', 'mail.retry']) client.emit(pattern, 1);
+  // Until then it may still find other instances.
+  await cluster.network.run(6_000);
+  for (const pattern of ['paid', 'other', 'mail.send', 'mail.send']) client.emit(pattern, 1);
   await cluster.settle();
   expect(calls).toEqual(['paid']);
   expect(logger.of('warn')).toEqual([expect.stringMatching(/"mail.send".*@MessagePattern\(\).*Use send\(\)/)]);

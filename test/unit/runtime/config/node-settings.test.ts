@@ -48,7 +48,6 @@ describe('without options', () => {
       repairCache: { maxBytes: 16_777_216, maxAgeMs: 30_000 },
       timeLockMs: 60_000,
       closeTimeoutMs: 4_000,
-      deliverToSelf: false,
       ordered: true,
       logger: expect.any(Log),
       givenLogger: consoleLogger,

@@ -6,42 +6,32 @@ function start(settings = {}, members = 0) {
   const lab = new Lab(settings);
   const { parts } = lab.delivery.receiver;
   times(members, () => lab.add({ names: ['other'] }));
-  const [lost, skipped] = [vi.spyOn(parts.undelivered, 'add'), vi.spyOn(parts.unhandled, 'logSkippedOwnHandler')];
-  return { lab, parts, lost, skipped };
+  return { lab, parts, lost: vi.spyOn(parts.undelivered, 'add') };
 }
 
 describe('an event without links', () => {
   it.each([
-    [{}, 1, true],
-    [{ pattern: 'b' }, 1, false],
-    [{ zones: ['us'] }, 1, false],
-    [{ pattern: null }, 1, false],
-    [{ listensToAll: true }, 1, false],
-    [{ isOnly: true }, 1, true],
-    [{ isOnly: true, deliverToSelf: true }, 0, false],
-    [{ isOnly: true, deliverToSelf: true, pattern: 'b' }, 1, false],
-    [{ isOnly: true, deliverToSelf: true, zones: ['us'] }, 1, false],
-    [{ deliverToSelf: true }, 1, false],
-    [{ isOnly: true, hasJoined: true }, 1, true],
-    [{ isOnly: true, hasJoined: true, hasHadReplica: true }, 0, false],
-    [{ isOnly: true, hasJoined: true, listensToAll: true }, 0, false],
-    [{ isOnly: true, hasJoined: true, hasHadReplica: true, pattern: 'b' }, 1, false],
-    [{ hasJoined: true, hasHadReplica: true }, 1, true],
-    [{ isOnly: true, pattern: null, zones: [CHANNEL] }, 0, false],
-    [{ isOnly: true, pattern: null, zones: [CHANNEL], keys: [] }, 0, false],
-    [{ isOnly: true, pattern: null, zones: [CHANNEL], isPeersDefault: true }, 0, false],
-    [{ isOnly: true, pattern: null, zones: [CHANNEL], keys: [], isPeersDefault: true }, 1, false],
-  ])('with %j is logged as %i lost, and suggests deliverToSelf: %s', (state, count, isSuggested) => {
-    const { isOnly = false, hasJoined = false, hasHadReplica, pattern, zones, listensToAll, ...settings } = state;
-    const { lab, parts, lost } = start(settings);
+    [{}, 1],
+    [{ pattern: null }, 1],
+    [{ isOnly: true }, 0],
+    [{ isOnly: true, deliverToSelf: false }, 1],
+    [{ isOnly: true, pattern: 'b' }, 1],
+    [{ isOnly: true, zones: ['us'] }, 1],
+    [{ isOnly: true, hasJoined: true, deliverToSelf: false }, 0],
+    [{ isOnly: true, hasJoined: true, pattern: 'b' }, 1],
+    [{ hasJoined: true }, 1],
+    [{ isOnly: true, pattern: null, zones: [CHANNEL] }, 0],
+    [{ isOnly: true, pattern: null, zones: [CHANNEL], keys: [] }, 0],
+    [{ isOnly: true, pattern: null, zones: [CHANNEL], isPeersDefault: true }, 0],
+    [{ isOnly: true, pattern: null, zones: [CHANNEL], keys: [], isPeersDefault: true }, 1],
+  ])('with %j is logged as %i lost', (state, count) => {
+    const { isOnly = false, hasJoined = false, pattern, zones, ...settings } = state;
+    const { lab, parts, lost } = start({ deliverToSelf: undefined, ...settings });
     Object.assign(parts.joinState, { isOnlyInstance: () => isOnly, hasJoined });
-    Object.assign(parts.undelivered, { hasHadReplica });
     lab.listen([], CHANNEL);
-    if (listensToAll) lab.interest.set('', {});
     lab.emit(pattern, 1, zones);
-    const { hasSkippedOwnHandler, haveOthersLeft } = parts.undelivered;
-    expect([lost.mock.calls.length, hasSkippedOwnHandler === true]).toEqual([count, isSuggested]);
-    expect([lab.counters.broadcastsUndelivered, haveOthersLeft]).toEqual([1, isOnly && hasJoined]);
+    expect(lost).toHaveBeenCalledTimes(count);
+    expect([lab.counters.broadcastsUndelivered, parts.undelivered.haveOthersLeft]).toEqual([1, isOnly && hasJoined]);
   });
 
   it.each([
@@ -56,18 +46,15 @@ describe('an event without links', () => {
       lab.engine.hasHadLink = !isFirst;
       lab.gossip();
       lab.engine.hasHadLink = false;
-      expect([lab.delivery.emitter.lone.discard(), parts.undelivered.hasSkippedOwnHandler]).toEqual([
-        handled,
-        isFirst ? !deliverToSelf : undefined,
-      ]);
+      expect(lab.delivery.emitter.lone.discard()).toBe(handled);
     },
   );
 });
 
-it('an event that only its emitter handles is logged as skipped, and one that nobody handles as unhandled', () => {
-  const { lab, skipped, lost } = start({}, 1);
+it('an event is logged as unhandled only if its emitter does not handle it either', () => {
+  const { lab, lost } = start({}, 1);
   for (const pattern of ['a', 'b', 'other', null]) lab.emit(pattern);
-  expect([skipped.mock.calls, lab.unhandled, lost.mock.calls, lab.meter.count]).toEqual([[['a']], ['b'], [], 3]);
+  expect([lab.unhandled, lost.mock.calls, lab.meter.count]).toEqual([['b'], [], 3]);
 });
 
 it('an event whose pattern the serializer hides goes to every listener, and to no group', () => {
@@ -75,12 +62,6 @@ it('an event whose pattern the serializer hides goes to every listener, and to n
   void lab.delivery.emitter.emit(Buffer.of(1), undefined, 'b', undefined);
   lab.sender.sendPending();
   expect([[...lab.members.values()][0].takeEvents(), lab.sender.log.groupSequence]).toEqual([[1], 0]);
-});
-
-it('an overridden broadcast() leaves the event in the log for groups, and reports it if nobody handles it', () => {
-  const { lab } = start({}, 1);
-  for (const pattern of ['other', 'b']) lab.delivery.emitter.emitToGroups(Buffer.of(1), undefined, pattern, pattern);
-  expect([lab.unhandled, lab.sender.log.groupSequence]).toEqual([['b'], 2]);
 });
 
 it('a direct event counts as sent, or as refused', () => {

@@ -61,15 +61,9 @@ describe('events that nobody handles', () => {
     const { lines, events } = createUnhandled();
     for (let i = 0; i < 2; i++) {
       events.add('a', () => true);
-      events.logSkippedOwnHandler('a');
       for (const service of ['x', 'y']) events.warnOfRequestHandler(service, 'a');
     }
-    const causes = [
-      'reached nobody.*HANDLER_MISMATCH',
-      'deliverToSelf',
-      'service "x".*HANDLER_MISMATCH',
-      'service "y"',
-    ];
+    const causes = ['reached nobody.*HANDLER_MISMATCH', 'service "x".*HANDLER_MISMATCH', 'service "y"'];
     expect([lines, events.count]).toEqual([causes.map(cause => expect.stringMatching(cause)), 2]);
   });
 });
@@ -152,10 +146,9 @@ describe('events that no peer confirms', () => {
   it('are explained by what the node knew at the time', () => {
     const { lines, log } = setUp();
     const warnings = new UndeliveredWarnings(log);
-    for (const facts of [{ hasSkippedOwnHandler: true }, { haveOthersLeft: true }])
-      Object.assign(warnings, facts).reportPending(1);
-    const hints = lines.map(line => line.match(/none confirmed|had shut down|deliverToSelf/g));
-    expect(hints).toEqual([['none confirmed', 'deliverToSelf'], ['had shut down']]);
+    for (const facts of [{}, { haveOthersLeft: true }]) Object.assign(warnings, facts).reportPending(1);
+    const hints = lines.map(line => line.match(/none confirmed|had shut down/g));
+    expect(hints).toEqual([['none confirmed'], ['had shut down']]);
   });
 });
 
