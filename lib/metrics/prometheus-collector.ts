@@ -1,4 +1,3 @@
-import { Counter, Gauge, type Metric, type Registry } from 'prom-client';
 import type { GwyhCache } from '../cache/index.js';
 import type { GwyhClientProxy, GwyhServer } from '../index.js';
 import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js';
@@ -21,8 +20,13 @@ export interface GwyhMetricSources {
   cache?: Pick<GwyhCache, 'stats'>;
 }
 
-/** A registry of either content type. */
-export type MetricRegistry = Pick<Registry, 'registerMetric' | 'getSingleMetric'>;
+/** A `Registry` of `@prometheus-io/client` or `prom-client`, of either content type. */
+export interface MetricRegistry {
+  /** Adds a metric. */
+  registerMetric(metric: never): void;
+  /** The metric of this name, if there is one. */
+  getSingleMetric(name: string): unknown;
+}
 
 type Snapshot = Reading & { name: string };
 
@@ -35,7 +39,7 @@ export class Collector {
   private snapshots: Snapshot[] | undefined;
 
   constructor(private readonly registry: MetricRegistry) {
-    for (const family of FAMILIES) registry.registerMetric(this.createMetric(family));
+    for (const family of FAMILIES) registry.registerMetric(this.createMetric(family) as never);
   }
 
   /** False after the registry was cleared. */
@@ -59,35 +63,19 @@ export class Collector {
     };
   }
 
-  private createMetric(family: Family): Metric {
-    const { name, help, aggregator } = family;
-    const options = { name, help, aggregator, labelNames: [LABEL, ...family.labelNames], registers: [] };
-    const readSeries = () => this.readSeries(family);
-    switch (family.type) {
-      case 'gauge':
-        return new Gauge({
-          ...options,
-          collect() {
-            this.reset();
-            for (const { labels, value } of readSeries()) this.set(labels, value);
-          },
-        });
-      case 'counter':
-        return new Counter({
-          ...options,
-          collect() {
-            // A counter has no set().
-            this.reset();
-            for (const { labels, value } of readSeries()) this.inc(labels, value);
-          },
-        });
-      case 'histogram': {
-        // prom-client's Histogram cannot take buckets that are counted elsewhere.
-        const description = { name, help, aggregator, type: family.type };
-        const get = async () => ({ ...description, values: readSeries() });
-        return { ...description, get, reset: () => undefined } as unknown as Metric;
-      }
-    }
+  /** A plain object suits both clients, and their own classes cannot take values that are counted elsewhere. */
+  private createMetric(family: Family): object {
+    const { help, type, aggregator } = family;
+    const metric = {
+      // An OpenMetrics registry renames its counters.
+      name: family.name,
+      help,
+      type,
+      aggregator,
+      get: async () => ({ name: metric.name, help, type, aggregator, values: this.readSeries(family) }),
+      reset: () => undefined,
+    };
+    return metric;
   }
 
   private readSeries(family: Family): (Series & Required<Pick<Series, 'labels'>>)[] {

@@ -30,16 +30,12 @@ export interface Family {
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
   readonly aggregator: 'sum' | 'min' | 'max';
-  /** Every label that a series can have. prom-client refuses any other. */
-  readonly labelNames: readonly string[];
   seriesOf(reading: Reading): Series[];
 }
 
 export const DROPS_NAME = 'gwyh_drops_total';
 const DROP_PREFIX = 'drop.';
 const DURATION = 'gwyh_pattern_duration_seconds';
-const PATTERN_LABELS = ['gwyh_service', 'kind', 'direction', 'pattern', 'queue', 'to_service'];
-const DELIVERY_LABELS = ['gwyh_service', 'pattern', 'queue', 'to_service'];
 
 /** Not `service`, which Prometheus setups commonly use for the Kubernetes service. */
 const labelsOf = ({ instance }: Reading, { kind, direction, pattern, queue, to }: PatternStatistics) => ({
@@ -51,38 +47,38 @@ const labelsOf = ({ instance }: Reading, { kind, direction, pattern, queue, to }
   ...(to !== undefined && { to_service: to }),
 });
 
-function family([name, help, aggregator]: Definition, labelNames: string[], seriesOf: Family['seriesOf']): Family {
+function family([name, help, aggregator]: Definition, seriesOf: Family['seriesOf']): Family {
   const type = name.endsWith('_total') ? 'counter' : 'gauge';
-  return { name, type, help, aggregator: aggregator ?? 'sum', labelNames, seriesOf };
+  return { name, type, help, aggregator: aggregator ?? 'sum', seriesOf };
 }
 
 function perKey(part: Part, table: Record<string, Definition>): Family[] {
   return Object.entries(table).map(([key, definition]) => {
     const divisor = key.endsWith('Ms') ? 1_000 : 1;
-    return family(definition, [], ({ [part]: values }) =>
+    return family(definition, ({ [part]: values }) =>
       values?.[key] === undefined ? [] : [{ value: values[key] / divisor }],
     );
   });
 }
 
 const perType = (definition: Definition, valueOf: (status: CacheStatus) => number): Family =>
-  family(definition, ['cache'], ({ cacheStatuses }) =>
+  family(definition, ({ cacheStatuses }) =>
     cacheStatuses.map(status => ({ value: valueOf(status), labels: { cache: status.type } })),
   );
 
 // All caches of a node have the same state.
 const inState = (definition: Definition, state: CacheStatus['state']): Family =>
-  family(definition, [], ({ cacheStatuses: [status] }) => (status ? [{ value: Number(status.state === state) }] : []));
+  family(definition, ({ cacheStatuses: [status] }) => (status ? [{ value: Number(status.state === state) }] : []));
 
 const byReason = (definition: Definition, field: 'flushes' | 'uncached' | 'unshared'): Family =>
-  family(definition, ['cache', 'reason'], ({ cacheStatuses }) =>
+  family(definition, ({ cacheStatuses }) =>
     cacheStatuses.flatMap(({ type, [field]: counts = {} }) =>
       Object.entries(counts).map(([reason, value]) => ({ value, labels: { cache: type, reason } })),
     ),
   );
 
 const fromStats = (key: keyof GwyhCacheStats): Family =>
-  family(CACHE[key], ['cache'], ({ cacheStats }) =>
+  family(CACHE[key], ({ cacheStats }) =>
     cacheStats.flatMap(({ labels, stats }) => (stats[key] === undefined ? [] : [{ value: stats[key], labels }])),
   );
 
@@ -103,7 +99,7 @@ function cacheFamilies(): Family[] {
 }
 
 function perPattern(field: 'count' | 'errors' | 'open' | 'backlog', name: string, help: string): Family {
-  return family([name, help], PATTERN_LABELS, reading =>
+  return family([name, help], reading =>
     reading.statistics.patterns.map(row => ({ value: row[field], labels: labelsOf(reading, row) })),
   );
 }
@@ -121,7 +117,7 @@ function perOptional(
   canHave: (row: PatternStatistics) => boolean,
   definition: Definition,
 ): Family {
-  return family(definition, PATTERN_LABELS, reading =>
+  return family(definition, reading =>
     reading.statistics.patterns
       .filter(canHave)
       .map(row => ({ value: row[field] ?? 0, labels: labelsOf(reading, row) })),
@@ -131,7 +127,7 @@ function perOptional(
 const isEmitted = ({ kind, direction }: PatternStatistics): boolean => kind === 'event' && direction === 'sent';
 
 function perDelivery(definition: Definition, valueOf: (row: DeliveryStatistics) => number): Family {
-  return family(definition, DELIVERY_LABELS, reading =>
+  return family(definition, reading =>
     (reading.statistics.deliveries ?? []).map(row => ({ value: valueOf(row), labels: deliveryLabelsOf(reading, row) })),
   );
 }
@@ -166,20 +162,16 @@ export const FAMILIES: readonly Family[] = [
   ...perKey('client', CLIENT),
   ...perKey('server', SERVER),
   ...cacheFamilies(),
-  family([DROPS_NAME, 'Dropped datagrams, frames and messages.'], ['reason'], ({ node = {} }) =>
+  family([DROPS_NAME, 'Dropped datagrams, frames and messages.'], ({ node = {} }) =>
     Object.entries(node)
       .filter(([key]) => key.startsWith(DROP_PREFIX))
       .map(([key, value]) => ({ value, labels: { reason: key.slice(DROP_PREFIX.length) } })),
   ),
-  family(
-    ['gwyh_info', 'Always 1. The labels name the service and its versions.', 'max'],
-    ['gwyh_service', 'version', 'library_version'],
-    ({ instance }) => {
-      const { service, version = '', libraryVersion } = instance;
-      return [{ value: 1, labels: { gwyh_service: service, version, library_version: libraryVersion } }];
-    },
-  ),
-  family(['gwyh_start_time_seconds', 'When the node was created, since 1970.', 'max'], [], ({ instance }) => [
+  family(['gwyh_info', 'Always 1. The labels name the service and its versions.', 'max'], ({ instance }) => {
+    const { service, version = '', libraryVersion } = instance;
+    return [{ value: 1, labels: { gwyh_service: service, version, library_version: libraryVersion } }];
+  }),
+  family(['gwyh_start_time_seconds', 'When the node was created, since 1970.', 'max'], ({ instance }) => [
     { value: instance.startedAt / 1_000 },
   ]),
   perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
@@ -198,26 +190,18 @@ export const FAMILIES: readonly Family[] = [
   ),
   perDelivery(['gwyh_delivery_oldest_seconds', 'Age of the oldest waiting event.', 'max'], row => row.oldestMs / 1_000),
   perDelivery(['gwyh_delivery_retrying', 'Events that pause before a retry.'], row => row.retrying),
-  family(
-    ['gwyh_delivery_failures_total', 'Events that were given up for a queue group or service.'],
-    [...DELIVERY_LABELS, 'reason'],
-    failuresOf,
-  ),
+  family(['gwyh_delivery_failures_total', 'Events that were given up for a queue group or service.'], failuresOf),
   {
     name: DURATION,
     type: 'histogram',
     help: "Time until a request's first reply, or the end of an event handler.",
     aggregator: 'sum',
-    labelNames: PATTERN_LABELS,
     seriesOf: reading => reading.statistics.patterns.flatMap(row => histogramOf(reading, row)),
   },
-  family(
-    ['gwyh_member_avoided', "1 for each member that this node's requests avoid.", 'max'],
-    ['member', 'member_service', 'member_host', 'reason'],
-    ({ statistics }) =>
-      statistics.avoided.map(({ id, service = '', host = '', reason }) => ({
-        value: 1,
-        labels: { member: id.slice(0, 8), member_service: service, member_host: host, reason },
-      })),
+  family(['gwyh_member_avoided', "1 for each member that this node's requests avoid.", 'max'], ({ statistics }) =>
+    statistics.avoided.map(({ id, service = '', host = '', reason }) => ({
+      value: 1,
+      labels: { member: id.slice(0, 8), member_service: service, member_host: host, reason },
+    })),
   ),
 ];

@@ -2,8 +2,13 @@ import type { MessageHandler } from '@nestjs/microservices';
 import { context, propagation, ROOT_CONTEXT, SpanKind, type Tracer } from '@opentelemetry/api';
 import { isObservable } from 'rxjs';
 import { GwyhContext, GwyhRequestContext, type GwyhServer } from '../index.js';
-import { maskKey } from '../runtime/internal.js';
+import { maskKey, parseQueue } from '../runtime/internal.js';
 import { MessagingSpan } from './messaging-span.js';
+
+interface Route {
+  readonly pattern: string;
+  findGroup(): string | false;
+}
 
 /** Wraps the handlers, because Nest's processing hooks see no errors and can have only one owner. */
 export function traceServer(server: GwyhServer, tracer: Tracer): void {
@@ -13,15 +18,21 @@ export function traceServer(server: GwyhServer, tracer: Tracer): void {
     );
   }
   const addHandler = server.addHandler.bind(server);
-  server.addHandler = (pattern, handler, ...rest) =>
-    addHandler(pattern, withSpan(handler, String(server['normalizePattern'](pattern as string)), tracer), ...rest);
+  server.addHandler = (pattern, handler, isEventHandler, extras) => {
+    const route = {
+      pattern: String(server['normalizePattern'](pattern as string)),
+      // Not before the first event, because the server may ignore the handler, and reports an invalid name itself.
+      findGroup: () => parseQueue(extras?.queue ?? server['defaultQueue'], 'queue'),
+    };
+    addHandler(pattern, withSpan(handler, route, tracer), isEventHandler, extras);
+  };
 }
 
-function withSpan(handler: MessageHandler, pattern: string, tracer: Tracer): MessageHandler {
+function withSpan(handler: MessageHandler, route: Route, tracer: Tracer): MessageHandler {
   return async (data, received) => {
     if (!(received instanceof GwyhContext)) return handler(data, received);
     const signal = received instanceof GwyhRequestContext ? received.getSignal() : undefined;
-    const span = startSpan(tracer, pattern, received);
+    const span = startSpan(tracer, route, received);
     try {
       const result: unknown = await context.with(span.context, () => handler(data, received));
       if (!isObservable(result) || signal?.aborted) {
@@ -38,8 +49,9 @@ function withSpan(handler: MessageHandler, pattern: string, tracer: Tracer): Mes
   };
 }
 
-function startSpan(tracer: Tracer, pattern: string, received: GwyhContext): MessagingSpan {
+function startSpan(tracer: Tracer, { pattern, findGroup }: Route, received: GwyhContext): MessagingSpan {
   const isRequest = received instanceof GwyhRequestContext;
+  const group = !isRequest && findGroup();
   const key = received.getKey();
   const origin = received.getOrigin().id;
   // The active context may be that of an earlier event, which this one was queued behind.
@@ -48,6 +60,7 @@ function startSpan(tracer: Tracer, pattern: string, received: GwyhContext): Mess
     'messaging.destination.name': received.getPattern(),
     ...(pattern !== received.getPattern() && { 'messaging.destination.template': pattern }),
     ...(!isRequest && { 'messaging.message.id': received.getEventId() }),
+    ...(group !== false && { 'messaging.consumer.group.name': group }),
     ...(received.getAttempt() > 1 && { 'messaging.gwyh.attempt': received.getAttempt() }),
     ...(key !== undefined && { 'messaging.gwyh.key': maskKey(key) }),
     'messaging.gwyh.origin': origin,

@@ -64,7 +64,7 @@ export type {
   RequestOptions,
   ServeOptions,
 } from './messaging/request-types.js';
-export { matchesPattern } from './messaging/wildcards.js';
+export { matchesPattern } from './base/wildcards.js';
 export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './monitoring/statistics/statistics-types.js';
 export type {
   AvoidedMember,

@@ -484,7 +484,8 @@ describe('the program', () => {
     });
     vi.spyOn(dgram, 'createSocket').mockReturnValue(socket);
     syncBuiltinESMExports();
-    const { stdout } = await runCommand(cluster, 'members --bind 127.0.0.1:0', { env: { GWYH_PEERS: ' ' } });
+    const env = { GWYH_PEERS: ' ', VITEST_WORKER_ID: undefined };
+    const { stdout } = await runCommand(cluster, 'members --bind 127.0.0.1:0', { env });
     expect(tableWith('ZONE', stdout)).toMatchObject([{ ADDRESS: '127.0.0.1:7001' }]);
     expect(socket.bind.mock.calls).toEqual([[6969, '0.0.0.0', expect.any(Function)]]);
   });

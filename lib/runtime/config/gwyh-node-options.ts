@@ -15,13 +15,15 @@ export interface GwyhNodeOptions {
   bind?: string;
   /**
    * 1 to 8 pre-shared keys. The first starts handshakes; all are accepted. Each is `hex:` or `base64:` followed by 32
-   * bytes, or a passphrase of at least 8 characters (stretched with Argon2id). Required to bind anything but loopback.
+   * bytes, or a passphrase of at least 16 characters (stretched with Argon2id). Required to bind anything but loopback,
+   * and to start with `NODE_ENV=production`.
    * Environment: `GWYH_KEYS` (comma-separated) or `GWYH_KEYS_FILE`.
    */
   keys?: readonly string[];
   /**
    * Seed nodes as `host:port` or `srv:name`. Names are resolved every 5 s until the node is ready, then once a minute.
-   * {@link GwyhNodeOptionsInput} also accepts a {@link GwyhPeersFunction}. Default: `127.0.0.1:6969`.
+   * {@link GwyhNodeOptionsInput} also accepts a {@link GwyhPeersFunction}. Default: `127.0.0.1:6969`, or a port
+   * of its own for each worker of Jest and Vitest.
    */
   peers?: readonly string[];
   /** Zone of this node, 1 to 64 bytes of UTF-8, case-sensitive. Default: `default`. */

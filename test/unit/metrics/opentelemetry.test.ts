@@ -47,7 +47,10 @@ class Handlers {
 
 const logger = { log() {}, warn() {}, error() {} };
 
-@Module({ imports: [GwyhModule.forRoot({ requests: true, wildcards: true, logger })], controllers: [Handlers] })
+@Module({
+  imports: [GwyhModule.forRoot({ requests: true, deliverToSelf: false, wildcards: true, logger })],
+  controllers: [Handlers],
+})
 class AppModule {
   constructor(proxy: GwyhClientProxy, server: GwyhServer) {
     traceGwyh({ client: proxy, server });
@@ -140,7 +143,10 @@ it('traces a confirmed event until its last attempt', async () => {
   client.forService(service, { confirm: true }).emit('bill');
   const spans = await spansOf('PRODUCER', 'CONSUMER', 'CONSUMER');
   expect(spans[0].attributes).toMatchObject({ 'messaging.gwyh.service': service, 'error.type': 'GwyhDeliveryError' });
-  expect(spans[2].attributes['messaging.gwyh.attempt']).toBe(2);
+  expect(spans[2].attributes).toMatchObject({
+    'messaging.gwyh.attempt': 2,
+    'messaging.consumer.group.name': 'billers',
+  });
   expect(spans.slice(1).map(({ attributes }) => attributes['messaging.message.id'])).toEqual(seen);
   expect(spans[0].status.message).toContain(seen[0]);
   expect(spans[2].parentSpanContext.spanId).toBe(idOf(spans[0]));

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { AggregatorRegistry, Counter, Gauge, Registry } from 'prom-client';
+import { AggregatorRegistry, Registry } from 'prom-client';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GWYH_VISITOR, GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
@@ -54,16 +54,17 @@ it('reports current values, read once per scrape', async () => {
   }
 });
 
-it("registers prom-client's own counters and gauges", async () => {
+it('names its counters as OpenMetrics requires, and survives a reset', async () => {
+  registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE);
   registerGwyhMetrics({ node }, { registry });
-  const others = registry.getMetricsAsArray().filter(({ name }) => {
-    return !(registry.getSingleMetric(name) instanceof (name.endsWith('_total') ? Counter : Gauge));
-  });
-  expect(others.map(({ name }) => name)).toEqual(['gwyh_pattern_duration_seconds']);
-  const members = registry.getSingleMetric('gwyh_members');
-  expect(members.labelNames).toEqual(['gwyh_cluster']);
   registry.resetMetrics();
-  expect((await members.get()).values).toEqual([{ labels: { gwyh_cluster: 'default' }, value: 1 }]);
+  expect((await registry.metrics()).split('\n')).toEqual(
+    expect.arrayContaining([
+      '# TYPE gwyh_drops counter',
+      'gwyh_drops_total{gwyh_cluster="default",reason="forged"} 0',
+      'gwyh_members{gwyh_cluster="default"} 1',
+    ]),
+  );
 });
 
 it('accepts the labels of queue groups, services and avoided members', async () => {

@@ -1,5 +1,5 @@
 import { put } from '../../../engine/index.js';
-import { hasWildcards } from '../../messaging/wildcards.js';
+import { hasWildcards } from '../../base/wildcards.js';
 
 /** Entries per table. Further patterns are counted by prefix, and further prefixes under the empty prefix. */
 const MAX_TALLIES = 2_048;

@@ -124,7 +124,7 @@ export class Channels {
     const pattern = name === PROBE_CHANNEL ? undefined : `channel:${name}`;
     return {
       broadcast: payload => {
-        if (pattern !== undefined) this.meters.emitted(pattern).countBroadcast();
+        if (pattern !== undefined) this.meters.emittedAs(pattern).countBroadcast();
         this.preambles.beforeMessage?.(name);
         return this.broadcast(payload, zones);
       },

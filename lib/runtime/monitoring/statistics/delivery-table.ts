@@ -36,6 +36,9 @@ export class DeliveryTable {
   private bytes = 0;
   private others = 0;
 
+  /** @param labelOf gives the pattern under which an event of this name is counted. */
+  constructor(private readonly labelOf = (name: string): string => name) {}
+
   countAddressed(pattern: string, service: string): void {
     this.entryOf({ pattern, service }).addressed++;
   }
@@ -78,6 +81,8 @@ export class DeliveryTable {
     const known = this.entries.get(keyOf(recipient));
     if (known !== undefined) return known;
     const { pattern, group, service } = recipient;
+    const label = pattern === OTHER_PATTERNS ? pattern : this.labelOf(pattern);
+    if (label !== pattern) return this.entryOf({ pattern: label, group, service });
     if (pattern === OTHER_PATTERNS) {
       const isCatchAll = !group && service === undefined;
       if (this.others >= MAX_OTHERS && !isCatchAll) return this.entryOf({ pattern });

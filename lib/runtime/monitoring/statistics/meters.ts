@@ -1,5 +1,6 @@
 import { DeliveryTable, type WaitingDelivery } from './delivery-table.js';
 import { type Clock, type LastError, Meter, type MeterLabels } from './meter.js';
+import { PatternLabels } from './pattern-labels.js';
 import { OTHER_PATTERNS, type PatternInfo, type PatternStatistics } from './statistics-types.js';
 
 const MAX_HANDLED = 500;
@@ -91,7 +92,8 @@ function latestErrorsOf(meters: readonly Meter[]): Map<Meter, LastError> {
 export class Meters {
   /** Listeners that get events whatever their pattern. */
   readonly catchAlls = new Set<object>();
-  readonly deliveries = new DeliveryTable();
+  private readonly labels = { event: new PatternLabels(), request: new PatternLabels() };
+  readonly deliveries = new DeliveryTable(name => this.labels.event.labelOf(name));
   private readonly handled: MeterTable;
   private readonly events: MeterTable;
   private readonly requests: MeterTable;
@@ -106,8 +108,14 @@ export class Meters {
     this.requests = new MeterTable(2 * MAX_SENT, clock);
   }
 
+  /** Notes a handler of any member, under whose pattern this node counts the messages that it sends. */
+  learn({ kind, pattern, wildcards }: PatternInfo): void {
+    this.labels[kind].learn(pattern, wildcards);
+  }
+
   addHandler(info: PatternInfo): Listing {
     const { handled, listings } = this;
+    this.learn(info);
     const key = JSON.stringify([info.kind, info.pattern, info.queue]);
     const siblings = listings.get(key) ?? [];
     const remove = (): void => {
@@ -127,13 +135,18 @@ export class Meters {
     return listing;
   }
 
-  emitted(pattern: string): Meter {
+  emitted(name: string): Meter {
+    return this.events.get(name) ?? this.emittedAs(this.labels.event.labelOf(name));
+  }
+
+  emittedAs(pattern: string): Meter {
     return this.events.get(pattern) ?? this.events.add(pattern, { kind: 'event', direction: 'sent', pattern });
   }
 
   /** @param to the service of the member that was chosen, if any. */
-  requested(pattern: string, to: string | undefined): Meter {
+  requested(name: string, to: string | undefined): Meter {
     const { requests, requestIndex } = this;
+    const pattern = requestIndex.has(name) ? name : this.labels.request.labelOf(name);
     const known = requestIndex.get(pattern)?.get(to);
     if (known !== undefined) return known;
     const meter = requests.add(JSON.stringify([pattern, to]), { kind: 'request', direction: 'sent', pattern, to });

@@ -14,7 +14,7 @@ import type { Account } from '../../messaging/memory-budget.js';
 import { type HandlerName, handlerName } from '../../messaging/messages.js';
 import { Catalog, compileName, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from '../../messaging/request-types.js';
-import { hasWildcards } from '../../messaging/wildcards.js';
+import { hasWildcards } from '../../base/wildcards.js';
 import type { MemberName } from '../../members/member-info.js';
 
 /** With the tags, a profile must fit a message to a node of any `maxMessageBytes`. */

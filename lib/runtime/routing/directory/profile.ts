@@ -3,10 +3,12 @@ import { parseJson } from '../../base/parse-json.js';
 import { DRAINING_KEY } from '../../base/reserved-names.js';
 import { isTags, NO_TAGS, type Tags } from '../../config/tags.js';
 import type { HandlerName } from '../../messaging/messages.js';
-import { compilePattern } from '../../messaging/wildcards.js';
+import { compilePattern } from '../../base/wildcards.js';
 import { type Handling, parseHandling } from './handling.js';
 import { applyEdits, findEdits } from './catalog-edits.js';
-import { Interest, isStrings } from './interest.js';
+import { APPLICATION_LANE, Interest, isStrings } from './interest.js';
+import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
+import type { PatternInfo } from '../../monitoring/statistics/statistics-types.js';
 import type { MemberName } from '../../members/member-info.js';
 
 const VERSION_BYTES = 6;
@@ -47,6 +49,16 @@ export class Catalog {
 
   serves(handler: HandlerName): boolean {
     return this.names.has(handler.fullName) || this.patterns.some(matches => matches(handler));
+  }
+
+  /** The patterns of the member's handlers, as the statistics list them. */
+  listHandlers(): PatternInfo[] {
+    const plain = this.handling.plain ?? this.interest?.lanes.get(APPLICATION_LANE)?.patterns;
+    return [
+      ...this.namesIn('').flatMap(({ fullName, isPattern }) => patternOfName(fullName, isPattern) ?? []),
+      ...(plain?.names ?? []).map(pattern => ({ kind: 'event' as const, pattern })),
+      ...(plain?.wildcards ?? []).map(pattern => ({ kind: 'event' as const, pattern, wildcards: true as const })),
+    ];
   }
 
   /** The full names whose namespace starts with the prefix. */

@@ -41,7 +41,7 @@ class Handlers {
 }
 
 @Module({
-  imports: [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], requests: true })],
+  imports: [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], requests: true, handlers: 'all' })],
   controllers: [Handlers],
 })
 class AppModule {

@@ -16,7 +16,7 @@ import {
   ProfileDecoder,
   profileRecord,
 } from '../../../../lib/runtime/routing/directory/profile.js';
-import { matchesPattern } from '../../../../lib/runtime/messaging/wildcards.js';
+import { matchesPattern } from '../../../../lib/runtime/base/wildcards.js';
 
 const NAME = { service: 'users', host: 'users-0' };
 const OWNER = 'ab'.repeat(16);

@@ -114,7 +114,7 @@ it('masks a token in the busiest key', () => {
 });
 
 it('names a key for the 32 deliveries with the most blocked events', () => {
-  const events = Array.from({ length: 40 }, (_, i) => blocked(i + 1, 'key', 1, `p${i}`)).flat();
+  const events = Array.from({ length: 40 }, (_, i) => blocked(i + 1, 'key', 1, 'p:'.repeat(i + 1))).flat();
   const rows = new Meters(performance).deliveries.read(events);
   expect(rows.map(row => row.busiestKey !== undefined)).toEqual([...Array(8).fill(false), ...Array(32).fill(true)]);
 });

@@ -42,7 +42,12 @@ function setUp(size = 4) {
     queuedInLane: () => 0,
     send: (to, kind, _id, body) => sent.push({ to: numberOf(to), kind, body, at: network.now() }),
   };
-  const handlers = { name: { service: 'own', host: 'h' }, profile: EMPTY_PROFILE, isBlank: true };
+  const handlers = {
+    name: { service: 'own', host: 'h' },
+    profile: EMPTY_PROFILE,
+    isBlank: true,
+    meters: { learn() {} },
+  };
   const [onChange, beforeProfiles] = [vi.fn<() => void>(), vi.fn<() => void>()];
   const directory = new Directory(engine, messenger, new Scheduler(network), handlers, onChange, beforeProfiles);
   const receive = (from, kind, [body]) => directory.receive(idOf(from), kind, body);
