@@ -22,7 +22,8 @@ export class GwyhCache extends GwyhCacheNamespace {
   /**
    * Runs `work`, which must begin and end a database transaction, and returns its result. Its invalidations are sent
    * again when it ends. Its loads are its own, and are stored only if it succeeds. Rejects with the error of `work`,
-   * or after the commit with a GwyhUnconfirmedError, if an invalidation with `confirm` was not confirmed.
+   * or after the commit with a GwyhUnconfirmedError, if an invalidation with `confirm` was not confirmed. Rejects with
+   * a GwyhError if `work` returns an Observable.
    */
   async transaction<T>(work: () => T | PromiseLike<T>): Promise<T> {
     if (typeof work !== 'function') throw new GwyhArgumentError('work', work, 'use a function.');

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import type { ModulesContainer } from '@nestjs/core';
-import { hasMembers, KEYV_STORE, type Log, ownValue } from '../../runtime/internal.js';
+import { hasMembers, KEYV_STORE, ownValue } from '../../runtime/internal.js';
 import { firstDependencies } from '../internals/container.js';
 
 /** The classes of `cacheable`, Keyv 6 and `lru-cache` that are no `Map`. */
@@ -16,28 +16,27 @@ interface Store {
   readonly secondary?: unknown;
 }
 
-/** Checks where the options of each `CacheModule` have a `GwyhKeyvStore`. */
-export function checkKeyvStores(modules: ModulesContainer, logger: Log): void {
+/** Returns what is wrong with the place of a `GwyhKeyvStore` in the options of a `CacheModule`, with its remedy. */
+export function findKeyvMistake(modules: ModulesContainer): string | undefined {
   for (const options of firstDependencies(modules, 'CACHE_MANAGER')) {
     if (!hasMembers(options, 'store') && !hasMembers(options, 'stores')) continue;
     const { store, stores } = options as Store;
     const tiers = tiersOf(stores);
     const position = tiers.indexOf('gwyh');
     if (position === -1 && tiersOf(store).includes('gwyh')) {
-      logger.warnOfSetup(
-        'GWYH_KEYV_STORE_IGNORED',
-        'CacheModule ignores its option "store", so the GwyhKeyvStore is unused, and invalidations do not reach the ' +
-          'other instances. Write "stores: [new GwyhKeyvStore(node)]".',
+      return (
+        'CacheModule ignores its option "store", so the GwyhKeyvStore would be unused, and invalidations would not reach the ' +
+        'other instances. Write "stores: [new GwyhKeyvStore(node)]".'
       );
     }
     if (position > 0 && tiers.slice(0, position).includes('memory')) {
-      logger.warnOfSetup(
-        'GWYH_KEYV_BEHIND_MEMORY_STORE',
+      return (
         'CacheModule reads a store in memory before the GwyhKeyvStore. Invalidations from other instances do not ' +
-          'reach that store, so it serves stale values. Remove it from "stores": GwyhKeyvStore is in memory itself.',
+        'reach that store, so it would serve stale values. Remove it from "stores": GwyhKeyvStore is in memory itself.'
       );
     }
   }
+  return undefined;
 }
 
 /** In the order in which they are read. A `Cacheable` has two. */

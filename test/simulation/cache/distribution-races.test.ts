@@ -104,8 +104,9 @@ it.each([
   },
 );
 
-it("with commitLagMs, a refresh does not see what its caller's transaction writes afterwards", async () => {
-  const { a, b, network, read } = await start({ commitLagMs: '16s', ttlMs: 1_000, staleMs: Infinity });
+it("in a cluster that writes, a refresh does not see what its caller's transaction writes afterwards", async () => {
+  const { a, b, network, read } = await start({ ttlMs: 1_000, staleMs: Infinity });
+  await b.invalidate('other');
   await read(a, () => 'committed');
   await network.run(1_000);
   let rowInTransaction = 'committed';

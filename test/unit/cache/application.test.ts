@@ -122,6 +122,58 @@ function connect(database) {
   return start({ transactions: ['DB'] }, [Shop, { provide: 'DB', useValue: database }]);
 }
 
+const withMethods = (...names) => Object.create(Object.fromEntries(names.map(name => [name, work => work()])));
+const providersOf = (...values) => values.map(useValue => ({ provide: Symbol('provider'), useValue }));
+
+/** A tracked transaction stores its loads only when it ends. */
+function isTracked(cache, begin) {
+  return begin(() => cache.wrap('row', () => 1).then(() => cache.stats().entries === 0));
+}
+
+describe('an ORM among the providers', () => {
+  it.each([
+    ['TypeORM', 'manager', ['transaction', 'getRepository']],
+    ['Prisma', undefined, ['$transaction', '$extends']],
+    ['Drizzle', undefined, ['transaction', '$with', 'select']],
+    ['MikroORM', 'em', ['transactional', 'fork']],
+    ['Mongoose', undefined, ['transaction', 'startSession', 'model']],
+    ['Sequelize', undefined, ['transaction', 'getQueryInterface', 'define']],
+  ])('is tracked without an option: %s', async (_name, field, methods) => {
+    const orm = withMethods(...methods);
+    const { cache, warnings } = await start({}, providersOf(field ? { [field]: orm } : orm));
+    expect([await isTracked(cache, work => orm[methods[0]](work)), warnings]).toEqual([true, []]);
+  });
+
+  it.each([
+    [[databaseWith('transaction')], true],
+    [[], false],
+  ])('with the transactions %j is tracked: %s', async (transactions, expected) => {
+    const orm = withMethods('$transaction', '$extends');
+    const { cache } = await start({ transactions }, providersOf(orm));
+    expect(await isTracked(cache, work => orm.$transaction(work))).toBe(expected);
+  });
+
+  it('is not mistaken for a service with transaction()', async () => {
+    const service = withMethods('transaction');
+    const { cache } = await start({}, providersOf(service));
+    expect(await isTracked(cache, work => service.transaction(work))).toBe(false);
+  });
+
+  it('is found among providers that refuse inspection or are frozen, and no getter of theirs runs', async () => {
+    const refuse = () => JSON.parse('{');
+    const getter = vi.fn<() => void>();
+    const orm = withMethods('transaction', 'startSession', 'model');
+    const others = [
+      new Proxy({}, { has: refuse, getOwnPropertyDescriptor: refuse }),
+      Object.defineProperties({}, { manager: { get: getter }, em: { get: getter } }),
+      Object.freeze(withMethods('$transaction', '$extends')),
+      null,
+    ];
+    const { cache } = await start({}, providersOf(...others, orm));
+    expect([await isTracked(cache, work => orm.transaction(work)), getter.mock.calls]).toEqual([true, []]);
+  });
+});
+
 describe('the option "transactions"', () => {
   it.each(['transaction', '$transaction', 'transactional'])('follows %s() and its savepoints', async name => {
     const database = databaseWith(name);
@@ -153,14 +205,10 @@ describe('the option "transactions"', () => {
     expect(() => database.transaction(() => JSON.parse('{'))).toThrow(SyntaxError);
   });
 
-  it('warns of a transaction without a callback, unless it runs in cache.transaction()', async () => {
+  it('leaves a transaction without a callback alone', async () => {
     const database = { transaction: () => 'handle' };
-    const { warnings, cache } = await connect(database);
-    database.transaction([]);
-    await cache.transaction(() => database.transaction());
-    expect(warnings).toEqual([]);
-    expect(database.transaction()).toBe('handle');
-    expect(warnings).toEqual([expect.stringContaining('without a callback')]);
+    const { warnings } = await connect(database);
+    expect([database.transaction(), warnings]).toEqual(['handle', []]);
   });
 
   it.each([

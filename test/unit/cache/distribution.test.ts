@@ -163,7 +163,7 @@ describe('a loader that has lost its race', () => {
 });
 
 it('an inner entry that is too old to share is still a hit', async () => {
-  const { cluster, caches } = await startFleet();
+  const { cluster, caches } = await startFleet({ commitLagMs: 0 });
   const [cache] = caches;
   await cache.invalidate('rate');
   await cluster.network.run(20);

@@ -19,12 +19,19 @@ const message = fc.record({
 it.each([
   ['cache', { kind: 'key', id: '/k' }, '0000 2f6b ff ff'],
   ['cache', { kind: 'key', id: '/k', isFollowed: true }, '0000 2f6b ff ff 01'],
-  ['cache', { kind: 'key', id: '/k', isFollowed: true, seesCommit: true }, '0000 2f6b ff ff 03'],
   ['cache', { kind: 'key', id: '/k', isFollowed: true, isParting: true }, '0000 2f6b ff ff 09'],
   ['cache', { kind: 'all', id: '' }, '0002 ff ff'],
   ['keyv', { kind: 'tag', id: 'éÿ€', digest: 'd' }, '0101 e9 fe00ff fe20ac ff 64 ff'],
 ])('writes the documented bytes for %s %j', (topic, invalidation, hex) => {
   expect(Buffer.from(encode(topic, invalidation)).toString('hex')).toBe(hex.replaceAll(' ', ''));
+});
+
+it('reads the flags of a tracked transaction of release 0.15.0', () => {
+  expect(decode(Buffer.from('00002f6bffff03', 'hex')).invalidation).toEqual({
+    kind: 'key',
+    id: '/k',
+    isFollowed: true,
+  });
 });
 
 it('reads what it wrote, whatever follows', () => {

@@ -451,7 +451,7 @@ describe('a key that is invalidated again and again', () => {
   ])(
     'has, with loads of %s, at most %i at once, and no reader gets an old value',
     async (_name, limit, msOf, loadTimeoutMs) => {
-      const { a } = await start();
+      const { a } = await start({ commitLagMs: 0 });
       const loads = { running: 0, peak: 0 };
       const ages = [];
       let version = 0;

@@ -10,29 +10,30 @@ const MEMBERS = idsOf('member', 10_000);
 function startWriters() {
   let leave;
   const writers = new Writers({ onLeave: listener => (leave = listener) });
-  const cache = { topic: 'cache', uses: () => true };
+  const cache = { topic: 'cache', uses: () => false };
   return {
     leave,
     write: id => writers.record(id, 'cache', { kind: 'key', id: '/k' }),
-    mayOwe: id => writers.mayOwe({ id, isReplica: false, hasAnnouncedEnd: false }, cache),
+    // Only a member that is remembered is known to write elsewhere.
+    isRemembered: id => !writers.mayOwe({ id, isReplica: false, hasAnnouncedEnd: false }, cache),
   };
 }
 
 it('10,000 writers are remembered, however many others have written and left', () => {
-  const { write, leave, mayOwe } = startWriters();
+  const { write, leave, isRemembered } = startWriters();
   MEMBERS.forEach(write);
   for (const id of idsOf('deployed', 20_000)) {
     write(id);
     leave(id);
   }
-  expect(MEMBERS.filter(mayOwe)).toHaveLength(10_000);
+  expect(MEMBERS.filter(isRemembered)).toHaveLength(10_000);
 });
 
 it('the table of writers is bounded', () => {
-  const { write, mayOwe } = startWriters();
+  const { write, isRemembered } = startWriters();
   const ids = idsOf('crashed', 30_000);
   ids.forEach(write);
-  expect(ids.filter(mayOwe)).toHaveLength(20_000);
+  expect(ids.filter(isRemembered)).toHaveLength(20_000);
 });
 
 it('the leaves of 10,000 members are remembered', () => {

@@ -21,13 +21,13 @@ async function loadTimes(cache, key = 'k', inner = () => 1) {
 }
 
 it.each([
-  [undefined, 'its key', [0], a => a.invalidate('k')],
+  [0, 'its key', [0], a => a.invalidate('k')],
   [500, 'its key', [0, 0.5], a => a.invalidate('k')],
   ['16s', 'its key', [0, 1, 4, 16], a => a.invalidate('k')],
   ['30s', 'its tag', [0, 1, 4, 16, 30], a => a.invalidateTag('tag of k')],
   ['16s', 'everything', [0, 1, 4, 16], a => a.clear()],
   ['16s', 'another key', [0], a => a.invalidate('other')],
-  ['16s', 'its key in a transaction', [0], a => a.transaction(() => a.invalidate('k'))],
+  ['16s', 'its key in a transaction', [0, 1], a => a.transaction(() => a.invalidate('k'))],
   ['16s', 'both kinds', [0, 1, 4, 16], a => a.invalidate('k').then(() => a.transaction(() => a.invalidate('k')))],
 ])('with commitLagMs %j and an invalidation of %s, a value loads at %j s', async (lag, _name, times, invalidate) => {
   const { a, b, settle } = await start(lag);
@@ -36,9 +36,33 @@ it.each([
   expect(await loadTimes(b)).toEqual(times);
 });
 
-it('a value is rechecked with those that it was built from, also in a cache without the option', async () => {
+it("by default, a job's invalidation is rechecked at growing intervals for an hour", async () => {
+  const { a, b, settle } = await start(undefined);
+  await a.invalidate('k');
+  await settle();
+  const times = [];
+  for (let second = 0; second < 4_000; second++) {
+    await b.wrap('k', () => times.push(second), { ttlMs: Infinity });
+    vi.advanceTimersByTime(1_000);
+  }
+  expect(times).toEqual([0, 1, 4, 16, 64, 256, 1_024, 3_600]);
+});
+
+it('a transaction does not hit a value whose recheck is due within a second', async () => {
+  const { a } = await start(undefined);
+  const readInTransaction = () => a.transaction(async () => [a.has('stock'), await a.wrap('stock', () => 'loaded')]);
+  await a.invalidate('stock');
+  vi.advanceTimersByTime(1_000);
+  await a.wrap('stock', () => 'cached');
+  vi.advanceTimersByTime(1_999);
+  expect(await readInTransaction()).toEqual([true, 'cached']);
+  vi.advanceTimersByTime(1);
+  expect([await a.wrap('stock', () => 'loaded'), await readInTransaction()]).toEqual(['cached', [false, 'loaded']]);
+});
+
+it('a value is rechecked with those that it was built from, also in a cache without rechecks', async () => {
   const { a, instances } = await start('16s');
-  const pages = new GwyhCache(instances[0].node);
+  const pages = new GwyhCache(instances[0].node, { commitLagMs: 0 });
   await a.invalidate('k');
   expect(await loadTimes(pages, 'page', () => a.wrap('k', () => 1))).toEqual([0, 1, 4, 16]);
 });

@@ -7,9 +7,9 @@ import { createTestCluster } from '../../../lib/testing/index.js';
 
 // These objects have the shapes of the ORMs that only the release check installs.
 
-async function connect(database, more = {}) {
+async function connect(database) {
   const warnings = [];
-  const options = { ...more, transactions: [database], logger: { warn: line => warnings.push(line) } };
+  const options = { transactions: [database], logger: { warn: line => warnings.push(line) } };
   const cluster = await createTestCluster(1, () =>
     Test.createTestingModule({ imports: [GwyhModule.forRoot(), GwyhCacheModule.forRoot(options)] }).compile(),
   );
@@ -27,26 +27,6 @@ it('an extended Prisma client connects the other extensions of its original', as
     expect(cache.stats().entries).toBe(0);
   });
   expect(cache.has('key')).toBe(true);
-});
-
-it("MikroORM's begin() draws a warning outside cache.transaction()", async () => {
-  const em = { config: {}, fork: () => Object.create(em), transactional() {}, begin() {} };
-  const { cache, warnings } = await connect({ em });
-  await cache.transaction(() => em.fork().begin());
-  expect(warnings).toEqual([]);
-  em.fork().begin();
-  expect(warnings).toEqual([expect.stringContaining('begin() was called without a callback')]);
-});
-
-it.each([
-  [undefined, 1],
-  [0, 1],
-  ['16s', 0],
-])("with commitLagMs %j, Kysely's transaction() draws %i warnings", async (commitLagMs, count) => {
-  const database = { transaction: () => ({ execute: work => work() }) };
-  const { warnings } = await connect(database, { commitLagMs });
-  database.transaction().execute(() => {});
-  expect(warnings).toEqual(Array(count).fill(expect.stringContaining('"commitLagMs"')));
 });
 
 it.each([

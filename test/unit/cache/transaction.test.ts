@@ -214,10 +214,11 @@ it.each([
   expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/"k" from the cache.*@GwyhInvalidates/)));
 });
 
-it('transaction() returns an Observable, and warns that it does not cover it', async () => {
-  const { a, warnings } = await startPair();
-  expect(await a.transaction(() => EMPTY)).toBe(EMPTY);
-  expect(warnings).toEqual([expect.stringMatching(/Observable.*lastValueFrom/)]);
+it('transaction() rejects an Observable, after it has repeated its invalidations', async () => {
+  const { a } = await startPair();
+  const work = () => a.invalidate('k').then(() => EMPTY);
+  await expect(a.transaction(work)).rejects.toThrow(/Observable.*lastValueFrom/);
+  expect(a.storage.client.bus.totals.cache.invalidationsSent).toBe(2);
 });
 
 describe('a nested transaction', () => {

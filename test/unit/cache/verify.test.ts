@@ -233,7 +233,7 @@ it.each([
 ])(
   '%i batches that invalidate %i ms late, %i ms apart, cause %i findings',
   async (batches, lateMs, pauseMs, findings) => {
-    const { a, b, pass, differ } = await start();
+    const { a, b, pass, differ } = await start({ commitLagMs: 0 });
     for (let batch = 0; batch < batches; batch++) {
       for (let row = 0; row < 5; row++) await differ(`row:${row}`);
       await pass(lateMs);
@@ -343,7 +343,10 @@ it.each([
   [0, 'once'],
 ])('there are %i findings if a difference that an old snapshot could explain is seen %s', async (findings, when) => {
   const { a, pass, differ } = await start({ commitLagMs: 2_000 });
+  vi.useFakeTimers({ toFake: ['performance'] });
   await a.transaction(() => a.invalidate('k'));
+  // Past the commit's recheck.
+  vi.advanceTimersByTime(1_000);
   await pass(50);
   await differ();
   await pass(2_500);

@@ -117,8 +117,6 @@ it.each([
   [{ isFollowed: true }, 999, 0, 1_000],
   [{ isFollowed: true }, 1_000, 0, Infinity],
   [{ isFollowed: true }, 1_000, -1, 4_000],
-  [{ seesCommit: true }, 0, 0, Infinity],
-  [{ seesCommit: true }, 1_000, -1, 4_000],
   ['lost', 9_999, undefined, 19_999],
   ['lost', 10_000, undefined, Infinity],
 ])(
@@ -126,7 +124,7 @@ it.each([
   (fields, at, handlerAt, expected) => {
     performance.now = () => 0;
     onTestFinished(() => void delete performance.now);
-    const rechecks = new CommitRechecks(10_000, 9);
+    const rechecks = new CommitRechecks({ commitLagMs: 10_000, jobLagMs: 10_000 }, 9);
     if (fields === 'lost') rechecks.recordLoss();
     else rechecks.record({ kind: 'tag', id: 't', ...fields });
     expect([rechecks.recheckAt(['t'], at, handlerAt), rechecks.latestOf(['t'])]).toEqual([expected, 0]);

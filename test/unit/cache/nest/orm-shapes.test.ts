@@ -2,13 +2,13 @@ import { beforeEach, expect, it } from 'vitest';
 import { connectTransactions, parseTransactions } from '../../../../lib/cache/nest/transaction-providers.js';
 import { scriptNode } from '../scripted-node.js';
 
-let begun, warnings;
-beforeEach(() => ([begun, warnings] = [[], []]));
+let begun;
+beforeEach(() => (begun = []));
 
 function createFollower(name = 'cache') {
   const { node } = scriptNode();
   const transaction = (work, traits) => begun.push(traits.isSavepoint ? `${name} savepoint` : name) && work;
-  return { cache: { node, writer: { transaction }, client: { warn: code => warnings.push(code) } } };
+  return { node, writer: { transaction } };
 }
 const work = () => undefined;
 
@@ -45,18 +45,18 @@ it.each([
 it('each open cache of a shared database follows it once', () => {
   const database = { transaction() {} };
   const [closed, first, second] = ['closed', 'first', 'second'].map(createFollower);
-  for (const { cache } of [closed, first, second]) cache.writer.transaction = run => [begun.push(cache), run()];
+  for (const cache of [closed, first, second]) cache.writer.transaction = run => [begun.push(cache), run()];
   connectTransactions(closed, database);
-  closed.cache.node.isClosed = true;
+  closed.node.isClosed = true;
   for (const each of [first, second, second]) connectTransactions(each, database);
   database.transaction(work);
-  expect(begun.map(cache => [first.cache, second.cache].indexOf(cache))).toEqual([0, 1]);
+  expect(begun.map(cache => [first, second].indexOf(cache))).toEqual([0, 1]);
 });
 
-it('a list of queries draws no warning', () => {
+it('a list of queries begins no transaction', () => {
   const database = { $transaction: () => 'result' };
   connectTransactions(createFollower(), database);
-  expect([database.$transaction([]), begun, warnings]).toEqual(['result', [], []]);
+  expect([database.$transaction([]), begun]).toEqual(['result', []]);
 });
 
 it.each([

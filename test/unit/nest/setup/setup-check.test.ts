@@ -12,21 +12,11 @@ import { MemoryLogger } from '../memory-logger.js';
 
 const KEYS = [`hex:${'0123456789abcdef'.repeat(4)}`];
 
-const valueOf = useValue => ({ provide: Symbol('provider'), useValue });
 const withMethods = (...names) => Object.create(Object.fromEntries(names.map(name => [name, () => {}])));
 const codesOf = logger => logger.of('warn').map(line => /\[(\w+)\]$/.exec(line)[1]);
 const remote = () => new Keyv(withMethods('get', 'set', 'delete', 'clear'));
 const cacheable = (primary, secondary) => ({ primary, secondary, nonBlocking: false, disconnect() {} });
 const listen = app => app.listen(0, '127.0.0.1');
-
-const ORMS = {
-  TypeORM: () => ({ manager: withMethods('transaction', 'getRepository') }),
-  Prisma: () => withMethods('$transaction', '$extends'),
-  Drizzle: () => withMethods('transaction', '$with', 'select'),
-  MikroORM: () => ({ em: withMethods('transactional', 'fork') }),
-  Mongoose: () => withMethods('transaction', 'startSession', 'model'),
-  Sequelize: () => withMethods('transaction', 'getQueryInterface', 'define'),
-};
 
 const instanceDecorator = value => (value?.constructor?.name.startsWith('Gwyh') ? new Proxy(value, {}) : value);
 
@@ -45,71 +35,54 @@ describe.each([
     return { codes: forDoctor, text: logger.of('warn').join('\n') };
   }
 
-  describe('an ORM', () => {
-    it.each(Object.keys(ORMS))('that the cache does not follow draws a warning: %s', async name => {
-      expect(await start({ providers: [valueOf(ORMS[name]())] })).toEqual({
-        codes: ['GWYH_CACHE_ORM_UNLISTED'],
-        text: expect.stringContaining(`uses ${name},`),
-      });
-    });
-
-    it.each([{ transactions: ['ORM'] }, { transactions: [] }, { commitLagMs: '16s' }, { commitLagMs: 0 }])(
-      'draws no warning with %j',
-      async options => {
-        const providers = [{ provide: 'ORM', useValue: ORMS.Prisma() }];
-        expect((await start({ imports: [GwyhCacheModule.forRoot(options)], providers })).codes).toEqual([]);
-      },
+  /** Resolves with the error of the start, or with its warnings. */
+  const outcomeOf = metadata =>
+    start(metadata).then(
+      ({ codes }) => codes,
+      error => error.message,
     );
 
-    it.each([
-      ['Prisma', class DatabaseService extends Map {}, '[DatabaseService]'],
-      ['Sequelize', 'ordersConnection', "['ordersConnection']"],
-    ])("%s is named by the application's own token", async (name, provide, list) => {
-      const { text } = await start({ providers: [{ provide, useValue: ORMS[name]() }] });
-      expect(text).toContain(`"transactions: ${list}"`);
-    });
-
-    it('draws no warning without the cache', async () => {
-      expect((await start({ imports: [], providers: [valueOf(ORMS.Prisma())] })).codes).toEqual([]);
-    });
-
-    it('is not mistaken for a service with transaction(), or for an automatic mock', async () => {
-      const providers = [withMethods('transaction'), new Proxy({}, { has: () => true })].map(valueOf);
-      expect((await start({ providers })).codes).toEqual([]);
-    });
-
-    it('is found among providers that refuse inspection, and no getter of theirs runs', async () => {
-      const refuse = vi.fn<() => never>(() => {
-        throw new Error('Only within a request.');
-      });
-      const getter = vi.fn<() => void>();
-      const withGetters = Object.defineProperties({}, { manager: { get: getter }, em: { get: getter } });
-      const values = [new Proxy({}, { has: refuse, getOwnPropertyDescriptor: refuse }), withGetters, null, 'text'];
-      const providers = [...values, ORMS.Mongoose()].map(valueOf);
-      expect((await start({ providers })).codes).toEqual(['GWYH_CACHE_ORM_UNLISTED']);
-      expect(refuse).toHaveBeenCalled();
-      expect(getter).not.toHaveBeenCalled();
-    });
-  });
-
   describe('GwyhCacheModule', () => {
-    it('draws one warning if it is configured twice', async () => {
-      const feature = moduleOf({ imports: [GwyhCacheModule.forRootAsync({ useFactory: () => ({ ttlMs: '1h' }) })] });
-      const { codes } = await start({ imports: [feature, GwyhCacheModule.forRoot()] });
-      expect(codes).toEqual(['GWYH_CACHE_IMPORTED_TWICE']);
+    const withTtl = ttlMs => GwyhCacheModule.forRootAsync({ useFactory: () => ({ ttlMs }) });
+    const user = () => ({ provide: 'USER', inject: [GwyhCache], useFactory: () => ({}) });
+    const userOf = (...imports) => moduleOf({ imports, providers: [user()] });
+    const refusal = expect.stringMatching(/different options.*Import it once/);
+
+    class Prices {
+      @GwyhCached({ key: 'prices' })
+      async findAll() {}
+    }
+
+    it.each([
+      ['leaves a module to their order', () => [userOf(withTtl('1h')), withTtl('1m'), userOf()], refusal],
+      [
+        'leaves a decorator to their order',
+        () => [withTtl('1h'), withTtl('1m'), moduleOf({ providers: [Prices] })],
+        refusal,
+      ],
+      ['gives one module both', () => [userOf(withTtl('1h'), withTtl('1m'))], refusal],
+      ['has the same options', () => [userOf(withTtl('1h')), withTtl(3_600_000), userOf()], []],
+      ['is the choice of each module', () => [userOf(withTtl('1h')), userOf(withTtl('1m'))], []],
+      [
+        'is the choice of a module that exports it',
+        () => [userOf(withTtl('1h')), userOf(moduleOf({ imports: [withTtl('1m')], exports: [GwyhCacheModule] }))],
+        [],
+      ],
+    ])('that is imported twice, and %s', async (_name, createImports, expected) => {
+      expect(await outcomeOf({ imports: createImports() })).toEqual(expected);
     });
 
     it.each([
-      ['request-scoped', { scope: Scope.REQUEST }, ['GWYH_CACHE_REQUEST_SCOPED']],
+      ['request-scoped', { scope: Scope.REQUEST }, expect.stringMatching(/request-scoped.*Inject only singletons/)],
       ['durable', { scope: Scope.REQUEST, durable: true }, []],
       ['singleton', {}, []],
-    ])('with options from a %s provider draws %j', async (_name, scope, codes) => {
+    ])('with options from a %s provider', async (_name, scope, expected) => {
       const settings = moduleOf({
         providers: [{ provide: 'TTL', useFactory: () => '1m', ...scope }],
         exports: ['TTL'],
       });
       const options = { imports: [settings], inject: ['TTL'], useFactory: ttlMs => ({ ttlMs }) };
-      expect((await start({ imports: [GwyhCacheModule.forRootAsync(options)] })).codes).toEqual(codes);
+      expect(await outcomeOf({ imports: [GwyhCacheModule.forRootAsync(options)] })).toEqual(expected);
     });
 
     it('draws no warning for a shared import, an alias or a second cache from a factory', async () => {
@@ -124,23 +97,26 @@ describe.each([
   });
 
   describe('a GwyhKeyvStore', () => {
+    const ignored = expect.stringMatching(/ignores its option "store".*Write "stores:/);
+    const behindMemory = expect.stringMatching(/in memory before.*Remove it/);
+
     it.each([
-      ['as "store"', store => ({ store }), ['GWYH_KEYV_STORE_IGNORED']],
-      ['in a Keyv as "store"', store => ({ store: new Keyv(store) }), ['GWYH_KEYV_STORE_IGNORED']],
-      ['behind memory', store => ({ stores: [new Keyv(), store] }), ['GWYH_KEYV_BEHIND_MEMORY_STORE']],
+      ['as "store"', store => ({ store }), ignored],
+      ['in a Keyv as "store"', store => ({ store: new Keyv(store) }), ignored],
+      ['behind memory', store => ({ stores: [new Keyv(), store] }), behindMemory],
       [
         'as the second tier of a Cacheable',
         store => ({ stores: cacheable(new Keyv(), new Keyv(store)) }),
-        ['GWYH_KEYV_BEHIND_MEMORY_STORE'],
+        behindMemory,
       ],
       ['as the only store', store => ({ stores: store }), []],
       ['under both names', store => ({ store, stores: [store] }), []],
       ['in front of memory', store => ({ stores: [store, new Keyv()] }), []],
       ['behind a shared store', store => ({ stores: [remote(), store] }), []],
-    ])('%s', async (_place, optionsWith, codes) => {
+    ])('%s', async (_place, optionsWith, expected) => {
       const useFactory = node => optionsWith(new GwyhKeyvStore(node));
       const imports = [CacheModule.registerAsync({ inject: [GwyhNode], useFactory })];
-      expect((await start({ imports })).codes).toEqual(codes);
+      expect(await outcomeOf({ imports })).toEqual(expected);
     });
 
     it('draws no warning if a service uses it beside a CacheModule', async () => {

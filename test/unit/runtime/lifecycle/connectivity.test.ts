@@ -149,7 +149,7 @@ describe('a loss', () => {
   it('ends with a late leave, which also ends the wait for the member', () => {
     startWith('a', 'b');
     const departures = [];
-    parts.listeners.silentDeparture.add(({ name }) => departures.push(name));
+    parts.listeners.silentDeparture.add(({ name, missingMs }) => missingMs === 0 && departures.push(name));
     change('down', 'a');
     clock.advance(20_000);
     members.get('a').state = 'left';
