@@ -191,7 +191,7 @@ it('repeated crashes expire no entry before it is as old as crashTtlMs', async (
 });
 
 it.each([
-  ['has never invalidated', 100, undefined],
+  ['has never invalidated', 0, undefined],
   ['has invalidated in another namespace', 100, 'mail'],
   ['has invalidated in the same namespace', 0, 'shop'],
 ])('the crash of another service that %s leaves %d entries', async (_, old, namespace) => {

@@ -24,8 +24,10 @@ it.each([
   clock.advance(9_999);
   expect(reports).toEqual([]);
   clock.advance(1);
-  departures.review();
-  expect(reports).toEqual([{ id: 'a', name: 'pod-a', isReplica: true, hasAnnouncedEnd }]);
+  departures.review([]);
+  expect(reports).toEqual([
+    { id: 'a', name: 'pod-a', isReplica: true, hasAnnouncedEnd, isReminder: false, missingMs: 0 },
+  ]);
   expect(departures.givenUpAt).toBe(hasAnnouncedEnd ? -Infinity : clock.now());
 });
 
@@ -41,17 +43,19 @@ it.each([
 });
 
 it.each([
-  ['is reported once more when it is given up', false, 2],
-  ['is not reported again after its return', true, 1],
-])('a member that may run beyond a partition %s', (_, returns, count) => {
+  ['until it is given up, and once more after 30 s', false, [0, 12_000, 0, 0]],
+  ['until it returns', true, [0, 12_000]],
+])('each review reports a member that may run beyond a partition %s', (_, returns, missingTimes) => {
   isMissing = true;
   change('down');
-  clock.advance(10_000);
-  departures.review();
-  expect([reports.length, departures.givenUpAt]).toEqual([1, -Infinity]);
+  clock.advance(12_000);
+  departures.review([]);
+  expect(departures.givenUpAt).toBe(-Infinity);
   if (returns) change('up');
   isMissing = false;
-  departures.review();
-  departures.review();
-  expect([reports.length, departures.givenUpAt]).toEqual([count, returns ? -Infinity : clock.now()]);
+  departures.review([]);
+  departures.review([]);
+  expect(departures.givenUpAt).toBe(returns ? -Infinity : clock.now());
+  clock.advance(30_000);
+  expect(reports.map(({ missingMs }) => missingMs)).toEqual(missingTimes);
 });
