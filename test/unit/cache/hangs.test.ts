@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache, GwyhCacheModule, GwyhInvalidates } from '../../../lib/cache/index.js';
@@ -14,7 +15,7 @@ class Orders {
   }
 }
 
-const UNFOLLOWED = expect.stringMatching(/"k" has run for 10 s.*"transactions"/);
+const UNFOLLOWED = expect.stringMatching(/"k" has run for 10 s.*in cache\.transaction/);
 const SECOND_CONNECTION = expect.stringMatching(/"k".*needs a second connection/);
 
 /** They share one test, because the warning's timer takes a second of real time. */
@@ -50,3 +51,32 @@ it('a timeout in a transaction names the second connection', async () => {
   await expect(a.transaction(() => hang(a))).rejects.toMatchObject({ name: 'GwyhLoadTimeoutError' });
   expect(warnings).toEqual([SECOND_CONNECTION]);
 });
+
+it.each([
+  ['a shared load', (cache, work) => work()],
+  ["its transaction's load", (cache, work) => cache.transaction(work)],
+])('each reader that has joined %s runs its own loader after maxLoadMs', async (_name, enclose) => {
+  const { a } = await startPair();
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+  onTestFinished(() => vi.useRealTimers());
+  const values = [];
+  void enclose(a, () => {
+    void hang(a);
+    // The first of them has no connection either.
+    void hang(a);
+    return Promise.all([1, 2].map(async own => values.push(await a.wrap('k', () => own))));
+  });
+  await vi.advanceTimersByTimeAsync(59_999);
+  expect(values).toEqual([]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(values).toEqual([1, 2]);
+});
+
+it.each(['1000h', Infinity])(
+  'with a maxLoadMs of %s, a reader keeps waiting for the load that it has joined',
+  async maxLoadMs => {
+    const { a } = await startPair({ maxLoadMs });
+    const slow = a.wrap('k', () => sleep(20, 'shared'));
+    expect(await Promise.all([slow, a.wrap('k', () => 'own')])).toEqual(['shared', 'shared']);
+  },
+);
