@@ -1,5 +1,5 @@
 /** Translates between ids, and the names by which an operator knows keys and tags. */
-import { idOf, type Invalidation, pathOf, type CacheTopic } from './invalidation.js';
+import { idOf, type Invalidation, nullTag, pathOf, type CacheTopic } from './invalidation.js';
 
 /** What Keyv 5 uses if the application gives it no namespace. */
 const KEYV_NAMESPACE = 'keyv';
@@ -32,7 +32,7 @@ export function targetsOf({ kind, name, namespace }: CacheName): Target[] {
   return targets;
 }
 
-/** The tag of a whole namespace has no name. The name of a hashed id is that id. */
+/** The tags of a whole namespace and of its `null` values have no name. The name of a hashed id is that id. */
 export function parseId(topic: CacheTopic, id: string): { namespace: string[]; name?: string } {
   const namespace: string[] = [];
   let rest = id;
@@ -41,7 +41,7 @@ export function parseId(topic: CacheTopic, id: string): { namespace: string[]; n
     namespace.push(rest.slice(prefix[0].length, end));
     rest = rest.slice(end);
   }
-  const name = rest === '' ? undefined : rest.replace(/^\//, '');
+  const name = rest === '' || rest === nullTag('') ? undefined : rest.replace(/^\//, '');
   if (topic === 'cache') return { namespace, name };
   const [own = ''] = namespace;
   return {

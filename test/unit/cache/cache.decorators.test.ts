@@ -310,7 +310,7 @@ describe('keysOf and tagsOf', () => {
     const { cluster, apps } = await start({ providers: [Users] }, 2);
     const cache = apps[1].get(GwyhCache);
     const keys = ['list', 'user:7', 'team'];
-    for (const each of keys) await cache.wrap(each, () => null, { tags: [each] });
+    for (const each of keys) await cache.wrap(each, () => 'old', { tags: [each] });
     expect(await Promise.allSettled([apps[0].get(Users).create(user, 'team')])).toMatchObject([{ status }]);
     await cluster.settle();
     expect(keys.filter(each => cache.has(each))).toEqual(left);

@@ -18,28 +18,35 @@ class Jobs {
   async import(end) {
     await end;
   }
+
+  @GwyhInvalidates({ keys: row => [row.key] })
+  async rename(row, key, end) {
+    row.key = key;
+    await end;
+  }
 }
 
 const NEVER = new Promise(() => {});
 const KEYS = ['list', 'product', 'other'];
 
-async function start({ hasReader = true } = {}) {
+async function start(cacheOptions = {}) {
   const cluster = new NodeCluster();
   const { instance: writer, options } = cluster.prepare();
-  const imports = [GwyhModule.forRoot(options), GwyhCacheModule.forRoot()];
+  const imports = [GwyhModule.forRoot(options), GwyhCacheModule.forRoot(cacheOptions)];
   const app = await Test.createTestingModule({ imports, providers: [Jobs] }).compile();
   cluster.attach(writer, app.get(GwyhNode));
   await cluster.outcome(app.init());
   let reader;
-  await cluster.add(hasReader ? 1 : 0, node => (reader = new GwyhCache(node)));
+  await cluster.add(1, node => (reader = new GwyhCache(node)));
   const fill = () =>
     cluster.outcome(
       Promise.all(KEYS.map(key => reader.wrap(key, () => 1, { tags: key === 'product' ? ['products'] : [] }))),
     );
-  if (hasReader) await fill();
+  await fill();
   return {
     cluster,
     writer,
+    reader,
     fill,
     jobs: app.get(Jobs),
     cache: app.get(GwyhCache),
@@ -81,20 +88,20 @@ describe('an instance that leaves', () => {
     expect([held(), writer.warnings]).toEqual([KEYS, []]);
   });
 
-  it('names a method with tagsOf once, and clears nothing', async () => {
-    const { cluster, writer, jobs, stop, held } = await start();
-    for (let i = 0; i < 2; i++) void jobs.import(NEVER);
-    await stop();
-    await cluster.pass(60_000, 1_000);
-    expect(held()).toEqual(['product', 'other']);
-    expect(writer.warnings).toEqual([expect.stringMatching(/Jobs\.import .*GWYH_CACHE_WRITE_UNFINISHED/)]);
-  });
-
-  it('does not warn if it is alone', async () => {
-    const { writer, jobs, stop } = await start({ hasReader: false });
+  it('during a method with tagsOf clears its namespace, and no other', async () => {
+    const { cluster, writer, jobs, reader, stop } = await start({ namespace: 'shop' });
+    const caches = [reader.namespace('shop'), reader.namespace('mail')];
+    await cluster.outcome(Promise.all(caches.map(cache => cache.wrap('row', () => 1))));
     void jobs.import(NEVER);
     await stop();
-    expect(writer.warnings).toEqual([]);
+    expect([caches.map(cache => cache.has('row')), writer.warnings]).toEqual([[false, true], []]);
+  });
+
+  it('during a method that has changed its argument invalidates the old and the new key', async () => {
+    const { jobs, stop, held } = await start();
+    void jobs.rename({ key: 'list' }, 'other', NEVER);
+    await stop();
+    expect(held()).toEqual(['product']);
   });
 });
 
@@ -170,14 +177,12 @@ describe('an instance that has announced its end', () => {
     expect(cache.has('list')).toBe(false);
   });
 
-  it('names a method with tagsOf at once, because a kill may follow', async () => {
-    const { writer, jobs, stop } = await start();
+  it('clears the cache at once during a method with tagsOf, because a kill may follow', async () => {
+    const { cluster, writer, jobs, held } = await start();
     void jobs.import(NEVER);
     transportInternalsOf(writer.node).announceEnd();
-    const warnings = [expect.stringMatching(/Jobs\.import.*GWYH_CACHE_WRITE_UNFINISHED/)];
-    expect(writer.warnings).toEqual(warnings);
-    await stop();
-    expect(writer.warnings).toEqual(warnings);
+    await cluster.pass(200);
+    expect(held()).toEqual([]);
   });
 });
 
