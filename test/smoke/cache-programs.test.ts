@@ -4,9 +4,8 @@ import { ALLOWED_DIFFERENCES } from '../support/cache-programs/allowed-differenc
 import { checkPrograms } from '../support/cache-programs/compare.js';
 
 it.each([
-  ['transactions', 120],
-  ['commitLagMs', 20],
-  ['neither option', 20],
+  ['an ORM', 120],
+  ['a library that is not tracked', 40],
 ])('with %s, %i random programs read what they would without a cache', async (setup, count) => {
   const [{ hits, fetches, checks }] = await checkPrograms(setup, count);
   expect(Math.min(hits, fetches, checks)).toBeGreaterThan(0);

@@ -43,11 +43,6 @@ export const ALLOWED_DIFFERENCES = [
     },
   },
   {
-    page: GUIDE,
-    sentence: 'Without either option, the cache can keep stale rows until their TTL expires.',
-    read: (read, run) => run.apps.setup === 'neither option' && writesBefore(read, run).some(isUnfollowed),
-  },
-  {
     page: TRANSACTIONS,
     sentence: 'The cache cannot see when a background job ends.',
     read: (read, run) =>

@@ -14,11 +14,10 @@ import { moduleOf } from '../module-of.js';
 import { NodeCluster } from '../nodes/node-cluster.js';
 import { Manager } from './database.js';
 
-/** What the cache knows of transactions. */
+/** The providers by which the cache, which has no options, can learn of transactions. */
 export const SETUPS = {
-  transactions: dataSource => ({ transactions: [new Manager(dataSource)], partitionTtlMs: '10s' }),
-  commitLagMs: () => ({ commitLagMs: '16s' }),
-  'neither option': () => ({}),
+  'an ORM': dataSource => [{ provide: Manager, useValue: new Manager(dataSource) }],
+  'a library that is not tracked': () => [],
 };
 
 export const tagOf = row => `row:${row}`;
@@ -101,8 +100,12 @@ async function startInstance(cluster, setup, index, otherClient) {
   const dataSource = {};
   const logger = { log() {}, warn() {}, error() {} };
   const { instance, options } = cluster.prepare({ service: 'shop', requests: true, logger });
-  const imports = [GwyhModule.forRoot(options), GwyhCacheModule.forRoot(SETUPS[setup](dataSource))];
-  const module = moduleOf({ imports, controllers: [Handlers], providers: [WriteMethods] });
+  const imports = [GwyhModule.forRoot(options), GwyhCacheModule.forRoot()];
+  const module = moduleOf({
+    imports,
+    controllers: [Handlers],
+    providers: [WriteMethods, ...SETUPS[setup](dataSource)],
+  });
   const app = await NestFactory.create(module, { logger: false, bodyParser: false, abortOnError: false });
   await app.init();
   cluster.attach(instance, app.get(GwyhNode));

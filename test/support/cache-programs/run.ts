@@ -271,7 +271,7 @@ export class Run {
     // `cache.transaction()` is meant for a whole transaction.
     const isSavepoint = context.transaction !== undefined && nesting === 'savepoint' && form !== 'wrapped';
     const manager = isSavepoint ? context.manager : call.pool;
-    const isFollowed = form === 'wrapped' || (form === 'callback' && this.apps.setup === 'transactions');
+    const isFollowed = form === 'wrapped' || (form === 'callback' && this.apps.setup === 'an ORM');
     const { pool } = manager.dataSource;
     const own = { pool, isFollowed, isolation, isNamed: isFollowed && form === 'callback', startedAt: this.now };
     if (!isSavepoint) this.transactions.push(own);

@@ -64,8 +64,8 @@ class Instance {
     return results;
   }
 
-  stop() {
-    this.child.kill('SIGKILL');
+  stop(signal = 'SIGKILL') {
+    this.child.kill(signal);
     return this.exit;
   }
 }

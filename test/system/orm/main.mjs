@@ -12,13 +12,14 @@ import { startInstances } from './instances.mjs';
 import { startMongoDb } from './mongodb.mjs';
 import { startPostgres } from './postgres.mjs';
 import { PROJECTS } from './projects.mjs';
+import { DEPLOY } from './scenarios.mjs';
 import { checkUnitTests } from './unit-tests.mjs';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { 'without-option': { type: 'boolean' }, tarball: { type: 'string' }, keep: { type: 'string' } },
+  options: { 'opt-out': { type: 'boolean' }, tarball: { type: 'string' }, keep: { type: 'string' } },
 });
-const withoutOption = values['without-option'] === true;
+const optsOut = values['opt-out'] === true;
 const names = positionals.length > 0 ? positionals : ['typeorm'];
 if (!names.every(name => Object.hasOwn(PROJECTS, name))) {
   console.error(`Choose from: ${Object.keys(PROJECTS).join(', ')}`);
@@ -79,22 +80,23 @@ async function openMongoDb(require) {
 }
 
 async function checkApp(main, scenarios, { env, sql }) {
-  const instances = await startInstances(main, { ...env, WITHOUT_OPTION: withoutOption });
+  const instances = await startInstances(main, { ...env, OPT_OUT: optsOut });
   const [a, b] = instances;
   try {
     const context = { instances, a, b, sql };
     for (const scenario of scenarios.filter(each => !each.inTransaction)) {
-      await (withoutOption && scenario.needsOption ? checkFailure : check)(scenario, context);
+      await (optsOut && scenario.needsDefaults ? checkFailure : check)(scenario, context);
     }
     const inTransaction = scenarios.filter(each => each.inTransaction);
     const ways = inTransaction.length === 0 ? [] : await a.call('bank/ways');
-    if (withoutOption) {
+    if (optsOut) {
       // One way only, because the last scenario leaves the instance hanging.
-      for (const scenario of inTransaction.filter(each => each.needsOption))
+      for (const scenario of inTransaction.filter(each => each.needsDefaults))
         await checkFailure(scenario, { ...context, way: ways[0] });
       return;
     }
     for (const way of ways) for (const scenario of inTransaction) await check(scenario, { ...context, way });
+    if (scenarios.some(each => each.needsDefaults)) await check(DEPLOY, context);
     for (const { log } of instances) assert.deepEqual(warningsIn(log), []);
   } finally {
     await Promise.all(instances.map(each => each.stop()));
@@ -116,7 +118,7 @@ async function check(scenario, context) {
 async function checkFailure({ title, run }, context) {
   try {
     await run(context);
-    fail(title, new Error('This passes without the options "transactions" and "commitLagMs".'));
+    fail(title, new Error('This passes with "transactions: []" and "commitLagMs: 0".'));
   } catch (error) {
     if (!['AssertionError', 'TimeoutError'].includes(error.name)) throw error;
     console.log(`  fails, as it must: ${title} (${error.message.split('\n')[0]})`);

@@ -22,7 +22,7 @@ async function assertCommittedAndServed({ instances, sql }, id, balance) {
   await assertServed(instances, ['accounts/findOne', id], { id, balance });
 }
 
-/** `inTransaction` scenarios run once for each way to begin one. Those with `needsOption` fail with `--without-option`. */
+/** `inTransaction` scenarios run once for each way to begin one. Those with `needsDefaults` fail with `--opt-out`. */
 export const BANK = [
   {
     title: 'an update that ends with findOne() returns the new row',
@@ -55,7 +55,7 @@ export const BANK = [
   },
   {
     title: 'a SERIALIZABLE sale that reads a cached stock does not undo a concurrent sale',
-    needsOption: true,
+    needsDefaults: true,
     async run({ instances, a, b, sql }) {
       const id = await createAccount(sql);
       await assertServed(instances, ['accounts/balance', id], 100);
@@ -67,7 +67,7 @@ export const BANK = [
   ...[false, true].map(rollBack => ({
     title: `only committed values are served before and after a ${rollBack ? 'rollback' : 'commit'}`,
     inTransaction: true,
-    needsOption: true,
+    needsDefaults: true,
     async run({ instances, a, sql, way }) {
       const id = await createAccount(sql);
       const deposit = a.call('bank/deposit', way, id, 5, { pause: true, rollBack });
@@ -79,7 +79,7 @@ export const BANK = [
   ...['savepoint', 'transaction'].map(rolledBack => ({
     title: `a new row is not served after the rollback of its ${rolledBack}`,
     inTransaction: true,
-    needsOption: true,
+    needsDefaults: true,
     async run({ instances, a, sql, way }) {
       const unusedId = -(await createAccount(sql));
       await a.call('bank/createAndRollBack', way, unusedId, rolledBack);
@@ -89,7 +89,7 @@ export const BANK = [
   {
     title: 'a transaction sends an invalidation twice',
     inTransaction: true,
-    needsOption: true,
+    needsDefaults: true,
     async run({ a, sql, way }) {
       const id = await createAccount(sql);
       const before = await a.count('sent');
@@ -111,7 +111,7 @@ export const BANK = [
   {
     title: 'with staleMs and row-level security, each tenant gets its own rows',
     inTransaction: true,
-    needsOption: true,
+    needsDefaults: true,
     async run({ a, way }) {
       const wrong = [];
       const client = async index => {
@@ -164,7 +164,7 @@ export const BANK = [
   {
     title: 'transactions that hold all connections do not wait for a load that needs one',
     inTransaction: true,
-    needsOption: true,
+    needsDefaults: true,
     async run({ a, sql, way }) {
       const id = await createAccount(sql);
       const loads = await a.count('loads');
@@ -189,7 +189,7 @@ async function depositUnfollowed(instance, { path, id, rollBack }, meanwhile) {
 
 const rightAtReply = (form, path, rollBack) => ({
   title: `${form}: only committed values are served before a ${rollBack ? 'rollback' : 'commit'}, and at the reply`,
-  needsOption: true,
+  needsDefaults: true,
   async run({ instances, a, sql }) {
     const id = await createAccount(sql);
     await depositUnfollowed(a, { path, id, rollBack }, () => assertCommittedAndServed({ instances, sql }, id, 100));
@@ -200,7 +200,7 @@ const rightAtReply = (form, path, rollBack) => ({
 
 const rightAfterOwnEnd = rollBack => ({
   title: `a handler that reads before and after its ${rollBack ? 'rollback' : 'commit'} gets the committed row`,
-  needsOption: true,
+  needsDefaults: true,
   async run({ a, sql }) {
     const balances = await a.call('unfollowed/read-twice', await createAccount(sql), 5, rollBack);
     assert.deepEqual(balances, rollBack ? [105, 100] : [100, 105]);
@@ -216,7 +216,7 @@ export const UNFOLLOWED = [
   ]),
   {
     title: 'a job: committed values are served within seconds of a commit or a rollback',
-    needsOption: true,
+    needsDefaults: true,
     async run({ instances, a, sql }) {
       const [committed, rolledBack] = [await createAccount(sql), await createAccount(sql)];
       const startedAt = performance.now();
@@ -264,19 +264,21 @@ const IDENTITY_MAP = [
   },
 ]);
 
-export const MIKRO_ORM = [
-  ...BANK,
-  ...IDENTITY_MAP,
-  {
-    title: 'em.begin() draws a warning',
-    async run({ instances: [, , c] }) {
-      assert.doesNotMatch(c.log, /without a callback/);
-      await c.call('mikroOrm/beginAndCommit');
-      await until(() => c.log.includes('begin() was called without a callback'));
-      c.log = c.log.replace(/.*begin\(\) was called without a callback.*/, '');
-    },
+export const MIKRO_ORM = [...BANK, ...IDENTITY_MAP];
+
+/** Comes last, because it stops an instance. */
+export const DEPLOY = {
+  title: 'a deploy in the middle of an import leaves no old row',
+  async run({ instances, a, b, sql }) {
+    const id = await createAccount(sql);
+    const stopping = instances.at(-1);
+    await assertServed(instances, ['accounts/balance', id], 100);
+    await stopping.call('accounts/startImport', id, 5);
+    await until(async () => (await stopping.count('paused')) === 1);
+    await stopping.stop('SIGTERM');
+    await until(async () => (await callAll([a, b], 'accounts/balance', id)).every(balance => balance === 5));
   },
-];
+};
 
 const PRODUCTS = [
   {

@@ -123,7 +123,8 @@ function connect(database) {
 }
 
 const withMethods = (...names) => Object.create(Object.fromEntries(names.map(name => [name, work => work()])));
-const providersOf = (...values) => values.map(useValue => ({ provide: Symbol('provider'), useValue }));
+const refuse = () => JSON.parse('{');
+const providersOf = (...values) => [Shop, ...values.map(useValue => ({ provide: Symbol('provider'), useValue }))];
 
 /** A tracked transaction stores its loads only when it ends. */
 function isTracked(cache, begin) {
@@ -160,7 +161,6 @@ describe('an ORM among the providers', () => {
   });
 
   it('is found among providers that refuse inspection or are frozen, and no getter of theirs runs', async () => {
-    const refuse = () => JSON.parse('{');
     const getter = vi.fn<() => void>();
     const orm = withMethods('transaction', 'startSession', 'model');
     const others = [

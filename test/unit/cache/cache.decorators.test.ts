@@ -305,7 +305,7 @@ describe('keysOf and tagsOf', () => {
     [{ id: 7 }, 'fulfilled', []],
     [null, 'fulfilled', ['user:7', 'team']],
     [undefined, 'fulfilled', ['user:7', 'team']],
-    [{}, 'rejected', ['user:7', 'team']],
+    [{}, 'rejected', ['user:7']],
   ])('with the result %j, the call is %s and leaves %j', async (user, status, left) => {
     const { cluster, apps } = await start({ providers: [Users] }, 2);
     const cache = apps[1].get(GwyhCache);

@@ -110,6 +110,18 @@ describe('after a replica has crashed', () => {
   });
 });
 
+it("after a crash, a cache that is filled from another instance's cache drops an old value that it has loaded again", async () => {
+  const { reader, other, writer, pass, read } = await start();
+  const readThrough = () =>
+    Promise.all(ROWS.map(key => reader.cache.wrap(key, () => other.cache.wrap(key, () => 'new'))));
+  await read('old', other.cache);
+  await readThrough();
+  await pass(30_000);
+  writer.crash();
+  for (let i = 0; i < 55; i++) await pass(2_000).then(readThrough);
+  expect(await readThrough()).not.toContain('old');
+});
+
 it('a load that takes longer than crashTtlMs, and what is built on it, is cached for that long after a crash', async () => {
   const { cluster, reader, writer, pass } = await start();
   const keyv = new Keyv(new GwyhKeyvStore(reader.node, { maxLoadMs: '1m' }));

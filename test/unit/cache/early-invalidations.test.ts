@@ -35,7 +35,7 @@ class Prices {
     await work();
   }
 
-  @GwyhInvalidates({ keys: keys => keys, keysOf: () => ['other'] })
+  @GwyhInvalidates({ keys: keys => keys, keysOf: result => [result] })
   async changeKeys(_keys, work) {
     await work();
   }

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { Departures } from '../../../lib/cache/bus/departures.js';
 import { Writers } from '../../../lib/cache/bus/writers.js';
 import { Homes } from '../../../lib/cache/distribution/homes.js';
+import { scriptNode } from './scripted-node.js';
 
 const idsOf = (name, length) => Array.from({ length }, (_, i) => `${name} ${i}`);
 const MEMBERS = idsOf('member', 10_000);
@@ -37,9 +38,9 @@ it('the table of writers is bounded', () => {
 });
 
 it('the leaves of 10,000 members are remembered', () => {
-  let leave;
-  const departures = new Departures({ on: (_event, listener) => (leave = listener) });
-  for (const id of MEMBERS) leave({ id });
+  const { node, raise } = scriptNode();
+  const departures = new Departures(node);
+  for (const id of MEMBERS) raise('leave', id);
   expect(MEMBERS.filter(id => departures.hasLeft(id))).toHaveLength(10_000);
 });
 

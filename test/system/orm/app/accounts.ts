@@ -2,10 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Injectable } from '@nestjs/common';
 import { GwyhCached, GwyhInvalidates } from 'nestjs-gwyh/cache';
 import { Database } from './database';
+import { outsideHandlers, Probe } from './serve';
 
 @Injectable()
 export class AccountsService {
-  constructor(private readonly database: Database) {}
+  constructor(
+    private readonly database: Database,
+    private readonly probe: Probe,
+  ) {}
 
   @GwyhCached({ key: (id: number) => `account:${id}` })
   findOne(id: number, tx?: unknown) {
@@ -34,6 +38,17 @@ export class AccountsService {
     const account = (await this.findOne(id, tx))!;
     account.balance += amount;
     await this.database.save(account, tx);
+  }
+
+  startImport(id: number, balance: number) {
+    void outsideHandlers(() => this.import(id, balance));
+  }
+
+  @GwyhInvalidates({ keysOf: (ids: number[]) => ids.map(id => `account:${id}`) })
+  async import(id: number, balance: number) {
+    await this.database.query(`UPDATE account SET balance = ${balance} WHERE id = ${id}`);
+    await this.probe.pause();
+    return [id];
   }
 
   @GwyhCached({ key: (tenant: string) => `notes:${tenant}`, ttlMs: 5, staleMs: 60_000 })

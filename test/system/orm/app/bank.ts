@@ -83,15 +83,12 @@ class BankService {
 
 interface Orm extends ModuleMetadata {
   database: Type<Database | UnfollowedDatabase>;
-  /** For the option `transactions`. Without one, the application sets `commitLagMs`. */
-  token?: string | object;
   adapter?: AbstractHttpAdapter;
   services?: Record<string, Type>;
 }
 
-export function serveBank({ database, token, adapter, imports = [], providers = [], services }: Orm) {
-  const option = token === undefined ? { commitLagMs: '16s' } : { transactions: [token] };
-  const options = { ttlMs: 600_000, ...(process.env.WITHOUT_OPTION !== 'true' && option) };
+export function serveBank({ database, adapter, imports = [], providers = [], services }: Orm) {
+  const options = process.env.OPT_OUT === 'true' ? { transactions: [], commitLagMs: 0 } : {};
   const root = {
     imports: [...imports, GwyhModule.forRoot(), GwyhCacheModule.forRoot(options)],
     controllers: [UnfollowedController],

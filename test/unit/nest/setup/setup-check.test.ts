@@ -16,6 +16,9 @@ const withMethods = (...names) => Object.create(Object.fromEntries(names.map(nam
 const codesOf = logger => logger.of('warn').map(line => /\[(\w+)\]$/.exec(line)[1]);
 const remote = () => new Keyv(withMethods('get', 'set', 'delete', 'clear'));
 const cacheable = (primary, secondary) => ({ primary, secondary, nonBlocking: false, disconnect() {} });
+const withTtl = ttlMs => GwyhCacheModule.forRootAsync({ useFactory: () => ({ ttlMs }) });
+const user = () => ({ provide: 'USER', inject: [GwyhCache], useFactory: () => ({}) });
+const userOf = (...imports) => moduleOf({ imports, providers: [user()] });
 const listen = app => app.listen(0, '127.0.0.1');
 
 const instanceDecorator = value => (value?.constructor?.name.startsWith('Gwyh') ? new Proxy(value, {}) : value);
@@ -43,9 +46,6 @@ describe.each([
     );
 
   describe('GwyhCacheModule', () => {
-    const withTtl = ttlMs => GwyhCacheModule.forRootAsync({ useFactory: () => ({ ttlMs }) });
-    const user = () => ({ provide: 'USER', inject: [GwyhCache], useFactory: () => ({}) });
-    const userOf = (...imports) => moduleOf({ imports, providers: [user()] });
     const refusal = expect.stringMatching(/different options.*Import it once/);
 
     class Prices {

@@ -36,6 +36,5 @@ class DrizzleDatabase implements Database<NodePgDatabase> {
 
 serveBank({
   database: DrizzleDatabase,
-  token: 'DRIZZLE',
   providers: [{ provide: 'DRIZZLE', useFactory: () => drizzle({ connection: { max: POOL_SIZE } }) }],
 });

@@ -1,4 +1,4 @@
-import { MikroORM, Transactional } from '@mikro-orm/core';
+import { Transactional } from '@mikro-orm/core';
 import { serveMikroOrm } from './mikro-orm';
 
-serveMikroOrm(Transactional, MikroORM);
+serveMikroOrm(Transactional);

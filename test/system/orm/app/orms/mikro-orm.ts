@@ -29,11 +29,6 @@ class MikroOrmService {
     return this.em.findOneOrFail(Account, id, options);
   }
 
-  async beginAndCommit() {
-    await this.em.begin();
-    await this.em.commit();
-  }
-
   async findAfterOwnQuery(id: number, options: object) {
     await this.em.findOneOrFail(Account, id);
     await this.probe.pause();
@@ -53,7 +48,7 @@ class MikroOrmService {
 }
 
 /** Takes the decorator, because versions 6 and 7 have it in different packages. */
-export function serveMikroOrm(Transactional: () => MethodDecorator, token: object) {
+export function serveMikroOrm(Transactional: () => MethodDecorator) {
   @Injectable()
   class MikroOrmDatabase implements Database {
     readonly ways: Database['ways'] = {
@@ -93,7 +88,6 @@ export function serveMikroOrm(Transactional: () => MethodDecorator, token: objec
   const options = { driver: PostgreSqlDriver, host, user, dbName, entities: [schema], pool: { max: POOL_SIZE } };
   serveBank({
     database: MikroOrmDatabase,
-    token,
     imports: [MikroOrmModule.forRoot(options)],
     providers: [MikroOrmService],
     services: { mikroOrm: MikroOrmService },

@@ -3,4 +3,4 @@ import { PrismaDatabase, PrismaService } from './prisma-database';
 
 const useFactory = () => new PrismaService().$extends({ query: { $allOperations: ({ args, query }) => query(args) } });
 
-serveBank({ database: PrismaDatabase, token: 'PRISMA', providers: [{ provide: 'PRISMA', useFactory }] });
+serveBank({ database: PrismaDatabase, providers: [{ provide: 'PRISMA', useFactory }] });

@@ -37,4 +37,4 @@ class SequelizeDatabase implements Database<Transaction> {
 const useFactory = () =>
   new Sequelize({ dialect: 'postgres', host: process.env.PGHOST, logging: false, pool: { max: POOL_SIZE } });
 
-serveBank({ database: SequelizeDatabase, token: Sequelize, providers: [{ provide: Sequelize, useFactory }] });
+serveBank({ database: SequelizeDatabase, providers: [{ provide: Sequelize, useFactory }] });

@@ -49,7 +49,6 @@ class TransactionalDatabase implements Database {
 initializeTransactionalContext({ storageDriver: StorageDriver.AUTO });
 serveBank({
   database: TransactionalDatabase,
-  token: DataSource,
   imports: [
     TypeOrmModule.forRootAsync({
       useFactory: () => OPTIONS,

@@ -76,7 +76,6 @@ const plugin = new ClsPluginTransactional({
 
 serveBank({
   database: TypeOrmDatabase,
-  token: DataSource,
   imports: [TypeOrmModule.forRoot(OPTIONS), ClsModule.forRoot({ plugins: [plugin] })],
   providers: [AccountSubscriber],
   services: { subscriber: AccountSubscriber },

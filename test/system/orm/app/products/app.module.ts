@@ -2,7 +2,6 @@ import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { GwyhModule } from 'nestjs-gwyh';
 import { GwyhCacheModule } from 'nestjs-gwyh/cache';
-import { DataSource } from 'typeorm';
 import { Product } from './product.entity';
 import { ProductsService } from './products.service';
 
@@ -11,7 +10,7 @@ import { ProductsService } from './products.service';
     TypeOrmModule.forRoot({ type: 'postgres', url: process.env.DATABASE_URL, autoLoadEntities: true }),
     TypeOrmModule.forFeature([Product]),
     GwyhModule.forRoot(),
-    GwyhCacheModule.forRoot({ transactions: [DataSource] }),
+    GwyhCacheModule.forRoot(),
   ],
   providers: [ProductsService],
 })
