@@ -1,4 +1,4 @@
-import { type NodeId, put } from '../../../engine/index.js';
+import { type NodeId, put, SequenceHeap } from '../../../engine/index.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../routing/load-balancing/router.js';
 import { groupHandlerName } from '../../messaging/group-messages.js';
@@ -6,7 +6,6 @@ import { describeValue } from '../../base/errors.js';
 import type { Destination } from '../base/known-groups.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { BlockedEvents } from './blocked-events.js';
-import { SequenceHeap } from './sequence-heap.js';
 import { WindowedConsumer } from '../base/windowed-consumer.js';
 
 /** After a refusal, the number of events that a member gets at a time grows by this much with each finished one. */

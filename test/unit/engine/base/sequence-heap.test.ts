@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SequenceHeap } from '../../../../../lib/runtime/groups/owner/sequence-heap.js';
+import { SequenceHeap } from '../../../../lib/engine/base/sequence-heap.js';
 
 const SIZE = 23;
 
