@@ -4,7 +4,7 @@ import type { GwyhCache, GwyhCacheStats } from '../cache/index.js';
 import type { CacheStatus, GwyhNode } from '../runtime/index.js';
 
 export interface CacheReadings {
-  /** Those of the cache that the application has passed have no `cache` label, as in earlier releases. */
+  /** The cache that the application has passed has no `cache` label. */
   readonly cacheStats: readonly { readonly labels: { cache?: string }; readonly stats: GwyhCacheStats }[];
   readonly cacheStatuses: readonly CacheStatus[];
 }

@@ -91,7 +91,7 @@ function countBacklog(name: string, replicas: readonly Observation[], deliveries
   const own = deliveries.filter(({ from, service, handledBy }) => [from, service, ...handledBy].includes(name));
   const rates = ratesOf(replicas).filter(row => row.kind === 'request' || row.direction === 'handled');
   const inGroups = sum(rates, row => (row.queue === undefined ? 0 : row.backlog));
-  // Emitters up to release 0.5.0 report no deliveries.
+  // An emitter that is silent or gone reports no deliveries.
   return Math.max(inGroups, sum(own, backlogOf)) + sum(rates, row => row.backlog) - inGroups;
 }
 

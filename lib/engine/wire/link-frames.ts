@@ -85,7 +85,7 @@ export function readHeartbeatReply(reader: MessagePackReader, length: number): H
   return reader.failed ? undefined : reply;
 }
 
-/** Reads the optional elements of an answer. `waited` is absent if it is 0, and before release 0.6.0. */
+/** Reads the optional elements of an answer. `waited` is absent if it is 0. */
 function readWaited(reader: MessagePackReader, elements: number): number {
   if (elements <= 0) return 0;
   const waitedMs = reader.uint() / 1_000;

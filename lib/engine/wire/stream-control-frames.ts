@@ -21,7 +21,7 @@ export function readStreamControl(reader: MessagePackReader): [stream: StreamNam
   return [{ idBytes: reader.bytesOf(NODE_ID_BYTES), boot: reader.uint() }, reader.uint(), reader.uint()];
 }
 
-/** An offer's optional last element. Releases before 0.4.0 skip it, and take every offer for a plain one. */
+/** An offer's optional last element. Without it, the offer is a plain one. */
 export const OfferKind = {
   plain: 0,
   /** The origin serves the message only if no forwarder offers it in time. */

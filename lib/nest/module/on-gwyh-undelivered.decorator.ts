@@ -20,7 +20,7 @@ export interface GwyhUndeliveredEvent<Data = unknown> extends GwyhDeliveryFailur
   readonly eventId: string | undefined;
   /** The attempts that were made, including one that was cut short. Always set. */
   readonly attempts?: number;
-  /** What the last failed attempt threw, before any exception filter. Members up to release 0.5.0 do not tell. */
+  /** What the last failed attempt threw, before any exception filter. */
   readonly error?: { readonly name: string; readonly message: string } | undefined;
   /** From `GwyhRecordBuilder.setKey()`, a number as its text. */
   readonly key?: string | undefined;

@@ -13,7 +13,7 @@ export const CACHE_FETCH_PREFIX = 'gwyh.cache\0fetch';
 export const PROBE_CHANNEL = 'gwyh.probe';
 
 /**
- * Stands for the service of a member that has not named one: it has no package.json, or runs an older release.
+ * Stands for the service of a member that has not named one, and has no package.json.
  *
  * @publicApi
  */

@@ -2,7 +2,7 @@ import { GwyhOptionsError } from '../base/errors.js';
 import { maskKey } from '../base/mask-key.js';
 import { fitsBytes, fitsDigits } from '../base/text-size.js';
 
-/** A key travels as an event's last header, so that earlier releases deliver it and every carrier keeps it. */
+/** A key travels as an event's last header, so that every carrier keeps it. */
 export const ORDERING_KEY_HEADER = 'gwyh-key';
 
 /** Up to this size, the key's MessagePack head is no valid UTF-8. So no other header's text can pass for a key. */

@@ -13,7 +13,7 @@ const REPORT_LIFETIME_MS = 2_000;
 
 const MAX_WINDOWS = 4_096;
 
-/** A window is reported as the refusal of a request that no caller makes, which earlier releases ignore. */
+/** A window is reported as the refusal of a request that no caller makes. */
 const REPORT = { kind: Kind.busy, id: 0 };
 
 export function isWindowReport(kind: number, id: number): boolean {

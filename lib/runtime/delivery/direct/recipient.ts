@@ -6,7 +6,7 @@ import type { Place } from '../log/topic.js';
 export interface Recipient extends Place {
   readonly id: NodeId;
   service: string | undefined;
-  /** Undefined until its profile has arrived, and for a member of an earlier release. */
+  /** Undefined until its profile has arrived. */
   interest: Interest | undefined;
   /** Whether it is a tool, such as the command line. */
   isVisitor: boolean;

@@ -53,11 +53,11 @@ export interface PatternStatistics extends PatternInfo {
    * `concurrency` without a reply. Absent if there are none.
    */
   readonly stuck?: number;
-  /** The sent events that were for every service with a handler, and not for one. Absent before release 0.6.0. */
+  /** The sent events that were for every service with a handler, and not for one. */
   readonly broadcasts?: number;
   /** Those of them that no member handles. Absent if there were none. */
   readonly unhandled?: number;
-  /** The latest failure. Absent if there was none, and before release 0.7.0. */
+  /** The latest failure. Absent if there was none. */
   readonly lastError?: {
     /** Of the error as it was thrown, before any exception filter. At most 100 characters. */
     readonly name: string;
@@ -86,7 +86,7 @@ export interface DeliveryStatistics {
   readonly addressed: number;
   /** Events that wait for a member, or for their turn at a member of a queue group. */
   readonly waiting: number;
-  /** Events that wait for an earlier one of their key. Absent if there are none. Release 0.6.0 counts them as `waiting`. */
+  /** Events that wait for an earlier one of their key. Absent if there are none. */
   readonly waitingForKey?: number;
   /** The key whose events have waited longest in total, with their number and the age of the oldest in milliseconds. */
   readonly busiestKey?: { readonly key: string; readonly waiting: number; readonly oldestMs: number };

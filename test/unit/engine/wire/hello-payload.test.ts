@@ -1,18 +1,27 @@
 import { decode, encode } from '@msgpack/msgpack';
 import { describe, expect, it } from 'vitest';
 import { decodeHelloPayload, encodeHelloPayload } from '../../../../lib/engine/wire/hello-payload.js';
+import manifest from '../../../../package.json' with { type: 'json' };
 
 const HELLO = {
   zone: 'eu-west-1',
   incarnation: 1_700_000_000_000,
   advertised: { address: '192.0.2.1', port: 6969 },
-  capabilities: 5,
+  isObserver: false,
+  usesBridges: false,
 };
 const ADVERTISED = Uint8Array.of(192, 0, 2, 1, 0x1b, 0x39);
 
 describe('the handshake payload', () => {
-  it('is an array of zone, incarnation, advertised endpoint and capabilities', () => {
-    expect(decode(encodeHelloPayload(HELLO))).toEqual(['eu-west-1', 1_700_000_000_000, ADVERTISED, 5]);
+  it.each([
+    [{}, 1_491],
+    [{ usesBridges: true }, 2_003],
+    [{ isObserver: true }, 1_122],
+  ])('with %j is an array of zone, incarnation, endpoint, the bits of 0.15.0 and the release', (traits, bits) => {
+    const bytes = encodeHelloPayload({ ...HELLO, ...traits });
+    const release = Number(manifest.version.split('.')[1]);
+    expect(decode(bytes)).toEqual(['eu-west-1', 1_700_000_000_000, ADVERTISED, bits, release]);
+    expect(decodeHelloPayload(bytes)).toMatchObject(traits);
   });
 
   it('is read as it was written', () => {
@@ -28,38 +37,39 @@ describe('the handshake payload', () => {
   });
 
   it('may have further elements, which a later version understands', () => {
-    expect(decodeHelloPayload(encode(['a', 1, null, 1, { more: [1, 2] }]))).toEqual({
+    expect(decodeHelloPayload(encode(['a', 1, null, 1, 17, { more: [1, 2] }]))).toEqual({
       zone: 'a',
       incarnation: 1,
       advertised: undefined,
-      capabilities: 1,
+      isObserver: false,
+      usesBridges: false,
     });
   });
 
-  it('has no capabilities if it has three elements', () => {
-    expect(decodeHelloPayload(encode(['a', 1, null]))?.capabilities).toBe(0);
+  it('of release 0.15.0 has no release', () => {
+    expect(decodeHelloPayload(encode(['eu-west-1', 1_700_000_000_000, ADVERTISED, 1_491]))).toEqual(HELLO);
   });
 
   it('counts as unadvertised with an endpoint that must not be dialled', () => {
-    expect(decodeHelloPayload(encode(['a', 1, new Uint8Array(6)]))?.advertised).toBeUndefined();
+    expect(decodeHelloPayload(encode(['a', 1, new Uint8Array(6), 0]))).toMatchObject({ advertised: undefined });
   });
 
   it.each([
     ['nothing', new Uint8Array(0)],
     ['no array', encode('a')],
-    ['too few elements', encode(['a', 1])],
-    ['a zone that is no text', encode([1, 1, null])],
-    ['a zone that is too long', encode(['z'.repeat(65), 1, null])],
-    ['an incarnation that is no integer', encode(['a', 1.5, null])],
-    ['an endpoint that is text', encode(['a', 1, '192.0.2.1'])],
+    ['too few elements', encode(['a', 1, null])],
+    ['a zone that is no text', encode([1, 1, null, 0])],
+    ['a zone that is too long', encode(['z'.repeat(65), 1, null, 0])],
+    ['an incarnation that is no integer', encode(['a', 1.5, null, 0])],
+    ['an endpoint that is text', encode(['a', 1, '192.0.2.1', 0])],
     ['random bytes', Uint8Array.of(0x93, 0xff, 0x12, 0xc1)],
   ])('is refused as %s', (_, bytes) => {
     expect(decodeHelloPayload(bytes)).toBeUndefined();
   });
 
-  it('is refused when it is cut short, wherever', () => {
+  it('is refused when it is cut short before the release', () => {
     const whole = encodeHelloPayload(HELLO);
-    for (let length = 0; length < whole.length; length++) {
+    for (let length = 0; length < whole.length - 1; length++) {
       expect(decodeHelloPayload(whole.subarray(0, length))).toBeUndefined();
     }
   });

@@ -35,7 +35,7 @@ it('a message without a pattern matches every listener', () => {
 });
 
 describe('an announced interest', () => {
-  it('is read as it was written, and is outdated without the revision that release 0.15.0 announces', () => {
+  it('is read as it was written, with the revision that release 0.15.0 requires', () => {
     const json = [
       100,
       [
@@ -45,12 +45,6 @@ describe('an announced interest', () => {
       5,
     ];
     expect(Interest.parse(json).toJSON()).toEqual(json);
-    expect([5, 6, 4, undefined].map(revision => Interest.parse([100, [], revision]).isOutdated)).toEqual([
-      false,
-      false,
-      true,
-      true,
-    ]);
   });
 
   it.each([
