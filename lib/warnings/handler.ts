@@ -19,7 +19,7 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   GWYH_HANDLER_ON_PROVIDER: {
     cause:
       'A provider has `@EventPattern()` or `@MessagePattern()` methods. Nest registers handlers only on ' +
-      'controllers.',
+      'controllers. This fails the start, unless the class has `@Controller()`.',
     remedy: 'Move the methods to a `@Controller()` class that is listed in `controllers`.',
   },
   GWYH_HANDLER_IN_TWO_APPLICATIONS: {
@@ -30,21 +30,14 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
       'Close the first application, or create it from a module without `GwyhModule`. In tests, use ' +
       '`createTestCluster()`.',
   },
-  GWYH_HANDLER_WILDCARDS_OFF: {
-    cause: 'A pattern contains `*` or `>`, but `wildcards` is off, so the pattern is matched literally.',
-    remedy: 'Set `wildcards: true`.',
-    see: '../guides/events.md#wildcards',
-  },
-  GWYH_HANDLER_PATTERN_GLOB: {
-    cause: 'A pattern looks like a Redis glob, such as `user:*`. A wildcard must be a whole token between dots.',
-    remedy: 'Set `wildcards: true`, and use names such as `user.created` with patterns such as `user.*`.',
-    see: '../guides/events.md#wildcards',
-  },
-  GWYH_HANDLER_PATTERN_REGEXP: {
-    cause: 'A pattern is a regular expression, which this transport does not match.',
+  GWYH_HANDLER_PATTERN_UNSUPPORTED: {
+    cause:
+      'A pattern is a regular expression, or looks like a Redis glob such as `user:*`. This transport matches neither. ' +
+      'A regular expression fails the start if its handler names this transport.',
     remedy:
-      'List the patterns in an array, or use wildcards. If the handler belongs to Kafka, pass `Transport.KAFKA` to ' +
-      'its decorator.',
+      'List the patterns in an array, or use names such as `user.created` with wildcards such as `user.*`. If the ' +
+      'handler belongs to another transport, pass that to its decorator.',
+    see: '../guides/events.md#wildcards',
   },
   GWYH_HANDLER_PATTERN_UNDEFINED: {
     cause: "A pattern contains `undefined`. A value was not yet set when the controller's file was imported.",
@@ -52,18 +45,20 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_OPTION_MISSPELLED: {
     cause:
-      "A handler has an option whose name resembles one of this transport's, such as `queue`. The option is " +
-      'ignored.',
+      "A handler has an option whose name resembles one of this transport's, such as `queue`. This fails the " +
+      'start, unless the handler may belong to another transport of the application.',
     remedy: 'Correct the name.',
   },
   GWYH_HANDLER_OPTION_INVALID: {
-    cause: 'A handler has an invalid value for `concurrency` or a retry option. The option is ignored.',
+    cause:
+      'A handler has an invalid value for `concurrency` or a retry option. This fails the start, unless the handler ' +
+      'may belong to another transport of the application.',
     remedy: 'Use a value that the message allows.',
   },
   GWYH_HANDLER_RETRIES_IGNORED: {
     cause:
       'Retry options are set, but have no effect. Only handlers in a queue group with more than one attempt are ' +
-      'retried.',
+      'retried. Retry options on a handler without a queue group fail the start.',
     remedy:
       "Give the handler both `queue` and `attempts`. To confirm that the module's retry options should not apply " +
       'to a handler, give it `queue: false`.',
@@ -71,8 +66,8 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_ATTEMPTS_DIFFER: {
     cause:
-      'Handlers for the same pattern and queue group have different `attempts`. The lowest value applies to all of ' +
-      'them.',
+      'Handlers for the same pattern and queue group have different `attempts`. This fails the start, because the ' +
+      'lowest value would apply to all of them.',
     remedy: 'Give each handler its own queue group, or use the same value.',
   },
   GWYH_HANDLER_STUCK: {
@@ -93,8 +88,8 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_SERVER_CLOSED: {
     cause:
-      'A `GwyhServer` was started again after it had been closed. Its node no longer accepts requests or ' +
-      'queue group events.',
+      'A `GwyhServer` cannot be started again after it has been closed, because its node no longer accepts requests ' +
+      'or queue group events.',
     remedy: 'Create a new node and a new server.',
   },
 };

@@ -4,7 +4,7 @@ export const MODULE_WARNINGS: Entries<'MODULE'> = {
   GWYH_MODULE_IMPORTED_TWICE: {
     cause:
       '`GwyhModule` is configured more than once for the same cluster. Each import creates a node, so handlers run ' +
-      'once for each import.',
+      'once for each import. This fails the start if events would run twice.',
     remedy: 'Call `forRoot()` or `forRootAsync()` once, in the root module. The module is global.',
   },
   GWYH_MODULE_CLUSTERS_UNNAMED: {
@@ -27,15 +27,10 @@ export const MODULE_WARNINGS: Entries<'MODULE'> = {
       'Call `app.startAllMicroservices()` after `app.connectMicroservice()`, or remove both calls. In a pure ' +
       'microservice, call `app.listen()`.',
   },
-  GWYH_MODULE_START_FAILED: {
-    cause: 'The handlers could not be started. The message contains the error.',
-    remedy: 'Fix that error, and restart the application.',
-    see: 'errors.md#starting',
-  },
   GWYH_MODULE_HOOK_ORDER: {
     cause:
       'The installed version of Nest runs lifecycle hooks in an unexpected order. Handlers can run before startup ' +
-      'has finished, or after providers have been destroyed.',
+      'has finished, or after providers have been destroyed. This fails the start of an application with handlers.',
     remedy: 'Upgrade `nestjs-gwyh`, or return to your previous version of `@nestjs/core`.',
   },
   GWYH_MODULE_HOOK_FAILED: {

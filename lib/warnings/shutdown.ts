@@ -22,9 +22,9 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
   },
   GWYH_SHUTDOWN_BACKLOG_DROPPED: {
     cause:
-      'Handlers that keep the CPU busy did not finish their backlog within half of the grace period. The remaining ' +
-      'events or one-way messages were dropped, so that the shutdown hooks run before the process is killed.',
-    remedy: 'Raise `gracePeriodMs`, and give the process that much time to stop.',
+      '`gracePeriodMs` is set, and handlers that keep the CPU busy did not finish their backlog within half of it. The ' +
+      'remaining events or one-way messages were dropped.',
+    remedy: 'Raise or remove `gracePeriodMs`, and give the process enough time to stop.',
   },
   GWYH_SHUTDOWN_HANDOVER_PENDING: {
     cause:

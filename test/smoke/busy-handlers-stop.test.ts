@@ -38,8 +38,8 @@ const countDropped = ({ warnings }) =>
 describe.each(Object.keys(WAYS))('a backlog of 20 s of %s', way => {
   const [handle, send] = WAYS[way];
 
-  it("is cut short within Docker's 10 s, and the rest is logged", async () => {
-    const { cluster, worker, api, stop } = await startService(handle);
+  it('is cut short after half of a grace period that is set, and the rest is logged', async () => {
+    const { cluster, worker, api, stop } = await startService(handle, { server: { gracePeriodMs: 10_000 } });
     for (const _ of upTo(100)) void send(api);
     await cluster.pass(100);
     expect(await stop()).toSatisfy(ms => ms > 5_000 && ms < 8_000);
@@ -48,8 +48,8 @@ describe.each(Object.keys(WAYS))('a backlog of 20 s of %s', way => {
     expect(countDropped(worker)).toBe(100 - worker.started.length);
   });
 
-  it('is finished with a longer grace period', async () => {
-    const { cluster, worker, api, stop } = await startService(handle, { server: { gracePeriodMs: 45_000 } });
+  it.each([undefined, 45_000])('is finished with the grace period %s', async gracePeriodMs => {
+    const { cluster, worker, api, stop } = await startService(handle, { server: { gracePeriodMs } });
     for (const _ of upTo(100)) void send(api);
     await cluster.pass(100);
     await stop();
@@ -67,6 +67,20 @@ it("the only worker's jobs go back to their sender at the deadline, and run on i
   const successor = await start('worker', work);
   await cluster.pass(25_000, 50);
   expect([...worker.started, ...successor.started].toSorted((a, b) => a - b)).toEqual(upTo(100));
+});
+
+const allKinds = each => [work(each), each.onEvent('tick', 200), each.onRequest('ask', 200)];
+
+it('jobs and requests behind a backlog of events do not wait for its end', async () => {
+  const { cluster, worker, api, stop } = await startService(allKinds);
+  for (const id of upTo(100)) void api.emit('tick', id);
+  for (const _ of upTo(10)) void api.emit('job', 'job');
+  const reply = api.send('ask', 'request').then(() => cluster.network.now());
+  await cluster.pass(100);
+  const stoppedAt = cluster.network.now();
+  expect(await stop()).toBeGreaterThan(19_000);
+  expect((await reply) - stoppedAt).toBeLessThan(6_000);
+  expect(worker.started.filter(data => typeof data === 'number')).toEqual(upTo(100));
 });
 
 const render = ({ onRequest }) => onRequest('render', 20);

@@ -15,11 +15,11 @@ export class GwyhHookOrderModule implements OnModuleInit, OnApplicationBootstrap
     if (this.state === 'initialized') this.state = 'bootstrapped';
   }
 
-  /** Call from a bootstrap hook that should be the last. */
-  expectBootstrapped(logger: Log): void {
+  /** Call from a bootstrap hook that should be the last. Throws if the order is wrong, and matters to handlers. */
+  expectBootstrapped(logger: Log, hasHandlers: boolean): void {
     if (this.state !== 'initialized') return;
     this.state = 'reported';
-    logger.error(
+    logger[hasHandlers ? 'refuse' : 'error'](
       'GWYH_MODULE_HOOK_ORDER',
       'This version of Nest runs lifecycle hooks in an order that nestjs-gwyh does not expect. Handlers can start before ' +
         'your startup hooks have run, and run on providers that have been destroyed. Upgrade nestjs-gwyh, or go back to ' +

@@ -12,6 +12,7 @@ import {
 import type { GwyhNode } from '../../runtime/index.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutOrderingKey } from '../codec/ordering-key-header.js';
+import { DEFAULT_GRACE_PERIOD_MS } from '../options/gwyh.constants.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 
@@ -60,7 +61,7 @@ export class UndeliveredHooks {
   }
 
   async finish(): Promise<void> {
-    const { gracePeriodMs } = this.settings;
+    const { gracePeriodMs = DEFAULT_GRACE_PERIOD_MS } = this.settings;
     this.reportPending();
     if (await this.running.settled(gracePeriodMs)) return;
     this.logger.warn(

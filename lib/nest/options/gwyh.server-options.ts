@@ -6,7 +6,7 @@ export interface GwyhServerOptions {
   /**
    * Total time in milliseconds that shutdown waits for running requests and event handlers, counted from when the HTTP
    * server stops accepting requests. Before that, a backlog that waits only for the CPU gets half of this time, and at
-   * least 5 s. Default: 10,000.
+   * least 5 s. Default: 10,000, and no limit for a backlog of events.
    */
   gracePeriodMs?: number;
   /**
@@ -27,7 +27,7 @@ export interface GwyhServerOptions {
    * it is after `JSON.stringify()` and `JSON.parse()`. Default: `lenient`.
    */
   payloads?: 'lenient' | 'strict' | 'json';
-  /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
+  /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: true. */
   wildcards?: boolean;
   /**
    * The queue group of every event handler that sets no `queue` of its own. One member of a group handles each event.

@@ -68,7 +68,7 @@ function createContainer(environment) {
 
 it("finds the guides' modules", () => {
   expect(EXAMPLES.size).toBeGreaterThan(10);
-  expect([...EXAMPLES.keys()].filter(calls => calls.includes('wildcards: true'))).not.toEqual([]);
+  expect([...EXAMPLES.keys()].filter(calls => calls.includes('requests: true'))).not.toEqual([]);
 });
 
 describe.each([

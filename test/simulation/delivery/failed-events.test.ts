@@ -60,18 +60,21 @@ describe('backoff', () => {
 });
 
 it.each([
-  [{ ...QUEUE, attempts: 2, backoff: 500 }, /ignores its "backoff".*"initialMs", "maxMs" or both/, 2],
-  [{ ...QUEUE, attempts: 2, backoff: { delay: 500 } }, /ignores its "backoff"/, 2],
-  [{ ...QUEUE, attempts: 2, backoff: { initialMs: -1 } }, /"backoff.initialMs" cannot be -1/, 2],
-  [{ ...QUEUE, attempts: 2, backoff: { maxMs: NaN } }, /"backoff.maxMs" cannot be NaN/, 2],
-  [{ ...QUEUE, attempts: 2, backoff: { initialMs: 9, maxMs: 8 } }, /at least "initialMs", 9/, 2],
-  [{ ...QUEUE, attempts: 2, retryIf: false }, /ignores its "retryIf".*use a function/, 2],
-  [{ ...QUEUE, retryIf: () => true }, /"retryIf" has no effect without "attempts"/, 1],
-  [{ backoff: {} }, /"backoff" has no effect without a "queue"/, 1],
-])('the extras %j draw a warning, and the handler still runs', async (extras, warning, attempts) => {
-  const { logger, confirm } = await start([extras, () => fail()]);
-  expect(logger.of('warn')).toEqual([expect.stringMatching(warning)]);
-  expect(await confirm(1)).toMatchObject({ attempts });
+  [{ ...QUEUE, attempts: 2, backoff: 500 }, /cannot use its "backoff".*"initialMs", "maxMs" or both/],
+  [{ ...QUEUE, attempts: 2, backoff: { delay: 500 } }, /cannot use its "backoff"/],
+  [{ ...QUEUE, attempts: 2, backoff: { initialMs: -1 } }, /"backoff.initialMs" cannot be -1/],
+  [{ ...QUEUE, attempts: 2, backoff: { maxMs: NaN } }, /"backoff.maxMs" cannot be NaN/],
+  [{ ...QUEUE, attempts: 2, backoff: { initialMs: 9, maxMs: 8 } }, /at least "initialMs", 9/],
+  [{ ...QUEUE, attempts: 2, retryIf: false }, /cannot use its "retryIf".*use a function/],
+  [{ backoff: {} }, /"backoff" has no effect without a "queue"/],
+])('the extras %j fail the start', async (extras, error) => {
+  await expect(start([extras, () => fail()])).rejects.toThrow(error);
+});
+
+it('retryIf without attempts draws a warning, and the handler runs once', async () => {
+  const { logger, confirm } = await start([{ ...QUEUE, retryIf: () => true }, () => fail()]);
+  expect(logger.of('warn')).toEqual([expect.stringMatching(/"retryIf" has no effect without "attempts"/)]);
+  expect(await confirm(1)).toMatchObject({ attempts: 1 });
 });
 
 describe('retryIf', () => {

@@ -12,16 +12,14 @@ async function countStarts(extrasList, options) {
   await cluster.pass(3_000);
   for (let n = 0; n < 10; n++) for (const i of extrasList.keys()) client.emit(`job.${i}`, n);
   await cluster.pass(500);
-  return { starts, warnings: cluster.warnings };
+  return starts;
 }
 
 it.each([false, 'jobs'])("a handler's concurrency replaces the module's, with the queue %j", async queue => {
-  const { starts } = await countStarts([{ concurrency: 1 }, {}, { concurrency: 6 }], { queue, concurrency: 3 });
+  const starts = await countStarts([{ concurrency: 1 }, {}, { concurrency: 6 }], { queue, concurrency: 3 });
   expect(starts).toEqual([1, 3, 6]);
 });
 
-it.each([0, 1.5, 'many'])("the invalid concurrency %j warns, and leaves the module's", async concurrency => {
-  const { starts, warnings } = await countStarts([{ concurrency }], { concurrency: 3 });
-  expect(starts).toEqual([3]);
-  expect(warnings).toEqual([expect.stringContaining('"job.0" ignores its "concurrency"')]);
+it.each([0, 1.5, 'many'])('the invalid concurrency %j fails the start', async concurrency => {
+  await expect(countStarts([{ concurrency }], {})).rejects.toThrow('"job.0" cannot use its "concurrency"');
 });

@@ -66,6 +66,7 @@ export function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEven
     serveReserved: (name, handler, options) => mock.serve?.(name, handler, options) ?? doNothing,
     awaitLoopBacklog: doNothing,
     drainLoopBacklog: doNothing,
+    finishLoopBacklog: doNothing,
     refuseWaitingRequests: doNothing,
     reportMissed: info => mock.reportMissed?.(info),
     onPartition: () => doNothing,

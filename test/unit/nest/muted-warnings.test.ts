@@ -36,8 +36,12 @@ describe.each([
   ],
   [
     'a server',
-    'GWYH_HANDLER_RETRIES_IGNORED',
-    (node, logger) => new GwyhServer(node, { logger }).addHandler('a', async () => {}, true, { attempts: 2 }),
+    'GWYH_HANDLER_PATTERN_UNDEFINED',
+    (node, logger) => {
+      const server = new GwyhServer(node, { logger });
+      server.addHandler('undefined.paid', async () => {}, true);
+      server.listen(() => {});
+    },
   ],
 ])('the logger of %s', (_name, code, provoke) => {
   async function callsWith(mutedWarnings) {

@@ -269,17 +269,13 @@ describe('attempts', () => {
   });
 
   it.each(['a', '*'])('do not repeat a handler of %s that has none', async pattern => {
-    await join('billing', [on(pattern, GROUP, record), on('a', { ...GROUP, attempts: 5 }, fail)]);
+    const mutedWarnings = ['GWYH_HANDLER_ATTEMPTS_DIFFER'];
+    await join('billing', [on(pattern, GROUP, record), on('a', { ...GROUP, attempts: 5 }, fail)], { mutedWarnings });
     expect([await confirm('a', 1), seen]).toEqual([expect.any(GwyhDeliveryError), [1]]);
   });
 
   it.each([0, 101, 1.5, 'many'])('cannot be %j', async attempts => {
     await expect(join('billing', [on('a', { ...GROUP, attempts }, record)])).rejects.toThrow('Option "attempts"');
-  });
-
-  it('warn outside a group', async () => {
-    await join('billing', [on('a', { attempts: 2 }, record)]);
-    expect(cluster.warnings).toEqual([expect.stringContaining('has no effect without a "queue"')]);
   });
 
   it("are awaited by a test cluster's settle()", async () => {

@@ -1,8 +1,9 @@
 import { LazyModuleLoader, NestApplicationContext, NestFactory } from '@nestjs/core';
+import { EventPattern } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhClientProxy, GwyhModule, GwyhServer } from '../../../../lib/index.js';
-import { moduleOf } from '../applications.js';
+import { handler, moduleOf } from '../applications.js';
 import { MemoryLogger } from '../memory-logger.js';
 
 const rootOf = (logger, options) => GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], logger, ...options });
@@ -43,12 +44,24 @@ it.each([
   expect(logger.of('error')).toEqual([]);
 });
 
-it('a Nest that always starts global modules first draws one error, and the application starts', async () => {
+function startGlobalModulesFirst() {
   const { getModulesToTriggerHooksOn } = NestApplicationContext.prototype;
   const spy = vi.spyOn(NestApplicationContext.prototype, 'getModulesToTriggerHooksOn').mockImplementation(function () {
     return getModulesToTriggerHooksOn.call(this).toSorted((a, b) => b.isGlobal - a.isGlobal);
   });
   onTestFinished(() => spy.mockRestore());
+}
+
+it('a Nest that always starts global modules first fails the start of an application with handlers', async () => {
+  startGlobalModulesFirst();
+  const module = moduleOf({ imports: [rootOf(new MemoryLogger())], controllers: [handler(EventPattern('a'), String)] });
+  await expect(NestFactory.createApplicationContext(module, { logger: false, abortOnError: false })).rejects.toThrow(
+    /lifecycle hooks.*Upgrade nestjs-gwyh/,
+  );
+});
+
+it('such a Nest draws one error in an application that only sends', async () => {
+  startGlobalModulesFirst();
   const logger = new MemoryLogger();
   const app = await withNames(logger);
   onTestFinished(() => app.close());

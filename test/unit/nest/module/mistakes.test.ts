@@ -1,4 +1,4 @@
-import { Scope } from '@nestjs/common';
+import { Injectable, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern, Transport } from '@nestjs/microservices';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -69,10 +69,19 @@ describe.each([
       ['a factory', [{ provide: 'paid', useFactory: () => new Paid() }]],
       ['a request-scoped class', [{ provide: 'paid', useClass: Paid, scope: Scope.REQUEST }]],
       ['a bound request', [classWith(MessagePattern('sum', GWYH_TRANSPORT))]],
-    ])('draws one warning for %s', async (_kind, providers) => {
+    ])('only draws a warning if it is a controller, listed as %s', async (_kind, providers) => {
       expect(await warningsOf({ providers })).toEqual([
         expect.stringContaining('on providers: Handler.handle(). Move'),
       ]);
+    });
+
+    it('fails the start', async () => {
+      @Injectable()
+      class Billing {
+        @EventPattern('paid')
+        book() {}
+      }
+      await expect(warningsOf({ providers: [Billing] })).rejects.toThrow('on providers: Billing.book(). Move');
     });
 
     it.each([
@@ -82,6 +91,28 @@ describe.each([
       ['no handlers are served', { providers: [Paid] }, { handlers: 'none' }],
     ])('draws no warning if %s', async (_reason, metadata, options) => {
       expect(await warningsOf(metadata, options)).toEqual([]);
+    });
+  });
+
+  async function importTwice(controller, second = {}) {
+    const logger = new MemoryLogger();
+    const imports = [{}, { ...second, tags: { copy: 'yes' } }].map(own => GwyhModule.forRoot({ logger, ...own }));
+    await startCluster(1, () => context(moduleOf({ imports, controllers: [controller] })));
+    return logger.of('warn');
+  }
+
+  describe('a second import', () => {
+    it('fails the start if each event would run twice', async () => {
+      await expect(importTwice(Paid)).rejects.toThrow(/imported 2 times.*Import it once/);
+    });
+
+    it.each([
+      ['it only sends', Paid, { handlers: 'none' }],
+      ['it has other seeds', Paid, { peers: ['10.0.0.9:6969'] }],
+      ['the handlers are in queue groups', classWith(EventPattern('paid', { queue: 'billing' })), {}],
+      ['the handlers are for another transport', classWith(EventPattern('paid', Transport.TCP)), {}],
+    ])('only draws a warning if %s', async (_reason, controller, second) => {
+      expect(await importTwice(controller, second)).toEqual([expect.stringContaining('GWYH_MODULE_IMPORTED_TWICE')]);
     });
   });
 

@@ -45,20 +45,20 @@ describe('wildcards', () => {
     ['cache.user.42', ['rest']],
     ['cache', []],
   ])('%s runs %j once each', async (name, labels) => {
-    const { emit, warnings } = await start({ wildcards: true }, patterns);
+    const { emit, warnings } = await start({}, patterns);
     for (let i = 0; i < 2; i++) expect(await emit(name)).toEqual(labels.map(label => `${label} ${name}`));
     expect(warnings).toEqual([]);
   });
 
-  it('are literal without the option, with a warning', async () => {
-    const { emit, warnings } = await start({}, patterns);
+  it('are literal if the option is false', async () => {
+    const { emit, warnings } = await start({ wildcards: false }, patterns);
     expect(await emit('cache.order')).toEqual([]);
     expect(await emit('cache.*')).toEqual(['one cache.*']);
-    expect(warnings).toEqual([expect.stringContaining('cache.*, cache.>, *.user')]);
+    expect(warnings).toEqual([]);
   });
 
   it('do not apply inside object patterns', async () => {
-    const { emit } = await start({ wildcards: true }, { object: [{ cmd: 'a.*.c' }] });
+    const { emit } = await start({}, { object: [{ cmd: 'a.*.c' }] });
     expect(await emit({ cmd: 'a.b.c' })).toEqual([]);
   });
 
@@ -68,7 +68,7 @@ describe('wildcards', () => {
     @Controller()
     class Derived extends Base {}
     const imports = [moduleOf({ controllers: [Base, Derived] })];
-    await (await start({ wildcards: true }, {}, { imports })).emit('a.b');
+    await (await start({}, {}, { imports })).emit('a.b');
     expect(runs).toBe(2);
   });
 });

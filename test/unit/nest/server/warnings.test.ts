@@ -2,12 +2,13 @@ import { runInNewContext } from 'node:vm';
 import { APP_FILTER, APP_GUARD, APP_INTERCEPTOR, APP_PIPE, NestFactory } from '@nestjs/core';
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
-import { ClientProxy, EventPattern, MessagePattern, NestMicroservice, Transport } from '@nestjs/microservices';
+import { ClientProxy, EventPattern, MessagePattern, NestMicroservice, Server, Transport } from '@nestjs/microservices';
 import { RpcExceptionsHandler } from '@nestjs/microservices/exceptions/rpc-exceptions-handler.js';
 import { lastValueFrom } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   gwyh,
+  GWYH_TRANSPORT,
   GwyhClientProxy,
   GwyhModule,
   GwyhNoHandlerError,
@@ -29,7 +30,7 @@ async function start(options = {}, metadata = {}, create = context) {
     handler(EventPattern('paid'), () => calls.push('paid')),
     handler(MessagePattern('mail.*'), () => calls.push('mail')),
   ];
-  const imports = [GwyhModule.forRoot({ requests: true, wildcards: true, logger, ...options })];
+  const imports = [GwyhModule.forRoot({ requests: true, logger, ...options })];
   const cluster = await startCluster(1, () => create(moduleOf({ imports, controllers, ...metadata })));
   return { cluster, logger, calls, client: cluster.apps[0].get(GwyhClientProxy) };
 }
@@ -119,6 +120,11 @@ describe('a regular expression as a pattern', () => {
     expect(received).toEqual([1]);
   });
 
+  it('fails the start if its handler names this transport', async () => {
+    const controllers = [handler(EventPattern(/^order\..*/, GWYH_TRANSPORT), () => undefined)];
+    await expect(start({}, { controllers })).rejects.toThrow(/regular expressions.*PATTERN_UNSUPPORTED/);
+  });
+
   it('draws no warning if its handler names Kafka as the transport', async () => {
     const controllers = [handler(EventPattern(/^order\..*/, Transport.KAFKA), () => undefined)];
     expect((await start({}, { controllers })).logger.of('warn')).toEqual([]);
@@ -129,36 +135,67 @@ const on = (pattern, extras = {}) => handler(EventPattern(pattern, extras), () =
 const warningsOf = async (options, ...controllers) => (await start(options, { controllers })).logger.of('warn');
 
 describe("a handler's extra", () => {
-  it('draws a warning if it is nearly one of our names', async () => {
-    const typos = Object.entries({
-      qeue: 'queue',
-      qeueu: 'queue',
-      Queue: 'queue',
-      atemps: 'attempts',
-      backOff: 'backoff',
-      retry_if: 'retryIf',
-      concurency: 'concurrency',
-    });
-    expect(await warningsOf({}, ...typos.map(([typo]) => on('a', { [typo]: 1 })))).toEqual(
-      typos.map(
-        ([typo, name]) =>
-          `warn Gwyh ignores "${typo}" in the extras of "a". Did you mean "${name}"? [GWYH_HANDLER_OPTION_MISSPELLED]`,
-      ),
+  it.each([
+    ['qeue', 'queue'],
+    ['qeueu', 'queue'],
+    ['Queue', 'queue'],
+    ['atemps', 'attempts'],
+    ['backOff', 'backoff'],
+    ['retry_if', 'retryIf'],
+    ['concurency', 'concurrency'],
+  ])('%s fails the start, because it is nearly %s', async (typo, name) => {
+    await expect(warningsOf({}, on('a', { [typo]: 1 }))).rejects.toThrow(
+      `Gwyh does not know "${typo}" in the extras of "a". Did you mean "${name}"?`,
     );
   });
 
-  it('draws a warning on a request handler that gwyh serves', async () => {
+  it('is checked on a request handler that gwyh serves', async () => {
     const controller = handler(MessagePattern('a', { concurency: 1, qeue: 1 }), () => undefined);
-    expect(await warningsOf({}, controller)).toEqual([
-      expect.stringMatching(/"concurency".*Did you mean "concurrency"/),
-    ]);
+    await expect(warningsOf({}, controller)).rejects.toThrow(/"concurency".*Did you mean "concurrency"/);
     expect(await warningsOf({ requests: false }, controller)).toEqual([expect.stringContaining('HANDLERS_OFF')]);
   });
 
-  it("draws none if it is probably the application's own", async () => {
+  it("draws no warning if it is probably the application's own", async () => {
     const names = ['q', 'qos', 'query', 'quote', 'queueOptions', 'background', 'backup', 'retry', 'currency'];
     const own = Object.fromEntries(names.map(name => [name, 1]));
     expect(await warningsOf({}, on('a', own), on('b', { queue: 'mail', queued: true }))).toEqual([]);
+  });
+});
+
+class OtherTransport extends Server {
+  listen(callback) {
+    callback();
+  }
+
+  close() {}
+}
+
+async function hybrid(module) {
+  const app = await NestFactory.create(module, QUIET);
+  app.connectMicroservice(gwyh);
+  app.connectMicroservice({ strategy: new OtherTransport() });
+  await app.startAllMicroservices();
+  return app.init();
+}
+
+describe.each([
+  ['GWYH_HANDLER_OPTION_MISSPELLED', [{ queu: 'mail' }]],
+  ['GWYH_HANDLER_OPTION_INVALID', [{ concurrency: 0 }]],
+  ['GWYH_HANDLER_OPTION_INVALID', [{ queue: 'mail', attempts: 2, retryIf: true }]],
+  ['GWYH_HANDLER_RETRIES_IGNORED', [{ attempts: 3 }]],
+  ['GWYH_HANDLER_ATTEMPTS_DIFFER', [{ queue: 'mail', attempts: 3 }, { queue: 'mail' }]],
+])('%s, for the extras %j,', (code, extrasList) => {
+  const controllers = extrasList.map(extras => on('a', extras));
+
+  it('fails the start unless it is muted', async () => {
+    await expect(start({}, { controllers })).rejects.toThrow(`"mutedWarnings". [${code}]`);
+    expect(await warningsOf({ mutedWarnings: [code] }, ...controllers)).toEqual([]);
+  });
+
+  it('is only a warning if the handler may be for another transport of the application', async () => {
+    expect((await start({}, { controllers }, hybrid)).logger.of('warn')).toEqual([expect.stringContaining(code)]);
+    const bound = extrasList.map(extras => handler(EventPattern('a', GWYH_TRANSPORT, extras), () => undefined));
+    await expect(start({}, { controllers: bound }, hybrid)).rejects.toThrow(code);
   });
 });
 
@@ -252,13 +289,9 @@ describe('an unknown Nest', () => {
   });
 });
 
-it.each([
-  [true, ['cache:*', 'user*.>', 'h?llo', 'h[ae]llo']],
-  [false, ['cache:*', 'user*.>']],
-])('with wildcards: %s, a warning names the globs %j', async (wildcards, globs) => {
-  const patterns = ['cache:*', 'user*.>', 'h?llo', 'h[ae]llo', 'cache.*', 'cache:user', { cmd: '*' }];
-  const controllers = patterns.map(pattern => handler(EventPattern(pattern), () => {}));
-  const { logger } = await start({ wildcards }, { controllers });
-  const warnings = logger.of('warn').filter(line => line.includes('globs'));
-  expect(warnings).toEqual([expect.stringContaining(`matched literally: ${globs.join(', ')}. `)]);
+it('a warning names the patterns that look like globs', async () => {
+  const patterns = ['cache:*', 'user*.>', 'ready?', 'items[0]', 'cache.*', 'cache:user', { cmd: '*' }];
+  expect(await warningsOf({}, ...patterns.map(pattern => on(pattern)))).toEqual([
+    expect.stringContaining('matched literally: cache:*, user*.>. '),
+  ]);
 });

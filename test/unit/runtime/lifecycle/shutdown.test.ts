@@ -202,9 +202,11 @@ describe('a close', () => {
   );
 
   it.each([
-    [100, []],
-    [Infinity, [5_000]],
-  ])('whose last handlers wait %d ms for the event loop abandons them at %j', async (ms, times) => {
+    [30_000, undefined, []],
+    [100, 10_000, []],
+    [Infinity, 10_000, [5_000]],
+  ])('whose last handlers wait %d ms, with the grace period %s, abandons them at %j', async (ms, graceMs, times) => {
+    await shutdown.finishLoopBacklog(graceMs);
     script.hasReadyFrom = time => state.hasReached('leaving') && time < ms;
     await end(shutdown.close());
     expect([timesOf('backlogs.abandon'), timesOf('server.abandonOneWay')]).toEqual([times, times]);

@@ -1,5 +1,5 @@
 import { lastValueFrom, throwError } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhClientProxy, GwyhRecordBuilder, GwyhServer } from '../../../../../lib/index.js';
 import { NodeCluster } from '../../../../support/nodes/node-cluster.js';
 import { HAS_HOOKS } from '../../applications.js';
@@ -89,31 +89,37 @@ it('the events of one key from two emitters do not overlap in a queue group', as
   expect(steps.join()).toBe('begin,end,begin,end');
 });
 
-it('handlers of one pattern and group with different attempts draw a warning, and the lowest counts', async () => {
+it('the lowest attempts of a pattern and group count, if the application accepts that they differ', async () => {
+  vi.stubEnv('GWYH_MUTED_WARNINGS', 'GWYH_HANDLER_ATTEMPTS_DIFFER');
+  onTestFinished(() => void vi.unstubAllEnvs());
   const attempts = [];
   const fail = (_, context) => Promise.reject(attempts.push(context.getAttempt()));
-  const { cluster, client, warnings } = await startPair(server => {
+  const { cluster, client } = await startPair(server => {
     server.addHandler('a', fail, true, { queue: 'g', attempts: 2, backoff: { initialMs: 10 } });
     server.addHandler('a', () => {}, true, { queue: 'g', attempts: 3, backoff: { initialMs: 10 } });
   });
   client.emit('a');
   await cluster.network.run(500);
-  expect([attempts, warnings.filter(line => line.includes('attempt'))]).toEqual([
-    [1, 2],
-    containing('different "attempts"', 'attempt 1 of 2', 'attempt 2 of 2'),
-  ]);
+  expect(attempts).toEqual([1, 2]);
 });
 
-it('a server that listens again after close() reports the gap, and that it has left its groups and requests', async () => {
-  const { cluster, server, warnings } = await startPair(each => {
-    each.addHandler('a', () => {}, true, { queue: 'g' });
-    each.addHandler('b', () => {});
+describe('a server that listens again after close()', () => {
+  it('reports the gap', async () => {
+    const { cluster, server } = await startPair(each => each.addHandler('a', () => {}, true));
+    await cluster.outcome(server.close());
+    await listen(server);
+    await cluster.pass(500);
+    expect(cluster.missed).toMatchObject([{ reason: 'lost' }]);
   });
-  await cluster.outcome(server.close());
-  await listen(server);
-  await cluster.pass(500);
-  expect(cluster.missed).toMatchObject([{ reason: 'lost' }]);
-  expect(warnings).toEqual(expect.arrayContaining(containing('no longer takes requests', 'has left its queue groups')));
+
+  it.each([
+    ['a queue group', true, { queue: 'g' }],
+    ['requests', false, {}],
+  ])('fails if it has served %s', async (_, isEvent, extras) => {
+    const { cluster, server } = await startPair(each => each.addHandler('a', () => {}, isEvent, extras));
+    await cluster.outcome(server.close());
+    await expect(listen(server)).rejects.toThrow('Create a new node');
+  });
 });
 
 async function start(handlers, extras = {}) {
@@ -139,12 +145,6 @@ describe('without a network', () => {
     const { node, logger } = await start({});
     for (let i = 0; i <= 100; i++) node.deliver(String(i));
     expect(logger.of('debug')).toHaveLength(100);
-  });
-
-  it('an invalid concurrency draws a warning, and limits nothing', async () => {
-    const { node, logger, server } = await start({ a: () => new Promise(() => {}) }, { concurrency: 0 });
-    for (let i = 0; i < 2; i++) node.deliver('a');
-    expect([logger.of('warn'), server.metrics().eventsInFlight]).toEqual([containing('ignores its "concurrency"'), 2]);
   });
 });
 

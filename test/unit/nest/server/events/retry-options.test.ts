@@ -9,7 +9,7 @@ import { throwing } from '../../servers.js';
 function createLog() {
   const lines = [];
   const keep = (_code, line) => lines.push(line);
-  return { lines, warn: keep, error: keep };
+  return { lines, warn: keep, error: keep, refuse: keep };
 }
 
 describe("a handler's retries", () => {
@@ -34,7 +34,7 @@ describe("a handler's retries", () => {
     [{ backoff: { delay: 100 } }, /"backoff".*use an object/],
     [{ backoff: { initialMs: 20, maxMs: 10 } }, /"backoff".*use at least "initialMs", 20/],
     [{ retryIf: true }, /"retryIf".*use a function/],
-  ])('ignore %j with a warning', (extras, warning) => {
+  ])('report %j, and ignore it', (extras, warning) => {
     const log = createLog();
     expect([parseRetries(extras, 'a', true, log, DEFAULTS), log.lines]).toEqual([
       DEFAULTS,
