@@ -53,7 +53,7 @@ export interface Traffic {
   datagrams: number;
 }
 
-/** Whole nodes on a virtual network. Uses only the public API of release 0.3.0. */
+/** Whole nodes on a virtual network. Uses only the public API of the last release. */
 export class Cluster {
   readonly network: VirtualNetwork;
   /** By host number. Includes those that have stopped. */
