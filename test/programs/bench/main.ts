@@ -48,7 +48,7 @@ Options:
                         invalidation: gwyh,redis,bentocache (default: all)
                         fleet: gwyh,redis,nats (default: all)
                         faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
-  --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
+  --parts <name,...>    invalidation: plain,delayed,hits,rows,sizes (default: all)
                         scale: changes,confirm,sockets (default: all)
   --runs <n>            faults, overload: give the median and range of this many runs (default: 1)
                         shop, invalidation, fleet: the same, with one warm-up for all runs (default: ${INVALIDATION_DEFAULTS.runs})

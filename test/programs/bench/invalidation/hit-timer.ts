@@ -1,13 +1,16 @@
 /** Times the hits of one cache, in a process of its own so that no other cache's code affects V8's optimizer. */
 import { serveQuestions } from '../processes.js';
-import { type HitCache, keyOf, listOf, type NestReader, TTL_MS, valueOf } from './workload.js';
+import { type HitCache, keyOf, listOf, type NestReader, rowsOf, TTL_MS, valueOf } from './workload.js';
 
-const ENTRIES = 1_000;
-
+/** The kind of value is a `ValueKind`, or a number of rows. */
 const [, , , kind, redisUrl] = process.argv;
+const rows = Number(kind) || undefined;
+
+const MAX_ROWS = 20_000;
+const ENTRIES = Math.min(1_000, MAX_ROWS / (rows ?? 1));
 
 let loads = 0;
-const load = () => (kind === 'list' ? listOf : valueOf)(loads++);
+const load = () => (rows === undefined ? (kind === 'list' ? listOf : valueOf)(loads++) : rowsOf(loads++, rows));
 
 /** Returns the call that reads a key, and loads it on a miss. */
 async function createReader(name: HitCache | NestReader): Promise<(key: string) => Promise<unknown>> {

@@ -6,6 +6,8 @@ import {
   type InvalidationResult,
   nestRatiosOf,
   ratiosOf,
+  rowHitsOf,
+  rowRatiosOf,
   SIZE_FIGURES,
   sizeRatiosOf,
   withDelay,
@@ -14,6 +16,7 @@ import { judge } from './targets.js';
 import {
   type Contender,
   CONTENDERS,
+  type CopyingCache,
   DELAY_MS,
   HIT_CACHES,
   type HitCache,
@@ -21,6 +24,7 @@ import {
   type NestReader,
   PER_SECOND,
   REPLICAS,
+  ROW_COUNTS,
   VALUE_KINDS,
   type ValueKind,
 } from './workload.js';
@@ -40,6 +44,7 @@ export const INVALIDATION_HEAD = ['Contender', 'p50, ms', 'p99, ms', 'CPU, ms', 
 export const HIT_HEAD = ['Cache', 'CPU per hit, µs', 'Ratio to lru-cache'];
 export const DELAYED_HEAD = [`With a delay of ${DELAY_MS} ms`, 'p50, ms', 'p99, ms', 'Lost'];
 export const NEST_HIT_HEAD = ['A hit through', 'A small object, µs', `A list of ${LIST_ROWS} of them, µs`];
+export const ROW_HIT_HEAD = ['CPU per hit, µs', ...ROW_COUNTS.map(rows => `${rows.toLocaleString('en')} row(s)`)];
 export const SIZE_HEAD = ['Entries', 'Hit, µs', 'Miss, µs', 'Invalidation, µs', 'Longest pause, ms'];
 
 export const INVALIDATION_LOAD = `Each of ${REPLICAS} replicas caches the same keys, and invalidates ${PER_SECOND} of them a second.`;
@@ -54,6 +59,7 @@ Figures are the median and range of ${runs} run(s) of ${seconds} s, after ${warm
     textTable(DELAYED_HEAD, delayedCells([result])),
     textTable(HIT_HEAD, hitCells([result])),
     textTable(NEST_HIT_HEAD, nestHitCells([result])),
+    textTable(ROW_HIT_HEAD, rowHitCells([result])),
     textTable(SIZE_HEAD, sizeCells([result])),
     verdictsText(judge(result)),
   ].join('\n');
@@ -102,6 +108,22 @@ export function nestHitCells(results: readonly InvalidationResult[]): string[][]
     times('cache-manager on Redis', 'redis'),
     row('Ratio of GwyhKeyvStore to Redis', (result, kind) => nestRatiosOf(result, kind, 'store', 'redis')),
     row('Ratio of @GwyhCached() to lru-cache', (result, kind) => nestRatiosOf(result, kind, 'decorator', 'lru-cache')),
+  ];
+}
+
+export function rowHitCells(results: readonly InvalidationResult[]): string[][] {
+  const row = (title: string, valuesOf: (result: InvalidationResult, rows: number) => number[]) => [
+    title,
+    ...ROW_COUNTS.map(rows => spreadText(results.flatMap(result => valuesOf(result, rows)))),
+  ];
+  const times = (title: string, cache: CopyingCache) =>
+    row(title, (result, rows) => rowHitsOf(result, rows).map(run => run[cache]));
+  return [
+    times(HIT_TITLES.gwyh, 'gwyh'),
+    times('@GwyhCached()', 'decorator'),
+    times(HIT_TITLES.bentocache, 'bentocache'),
+    row('Ratio of wrap() to bentocache', (result, rows) => rowRatiosOf(result, rows, 'gwyh')),
+    row('Ratio of @GwyhCached() to bentocache', (result, rows) => rowRatiosOf(result, rows, 'decorator')),
   ];
 }
 

@@ -5,12 +5,12 @@ import { choicesOption, countOption } from '../list-option.js';
 import { checkRequirements } from '../requirements.js';
 import { invalidationTable } from './invalidation-table.js';
 import { measureContender } from './measure-contender.js';
-import { measureHits, measureNestHits, measureSizes } from './measure-hits.js';
+import { measureHits, measureNestHits, measureRowHits, measureSizes } from './measure-hits.js';
 import { DELAYED, type Network, ONE_HOST } from './networks.js';
 import type { InvalidationResult } from './result.js';
 import { poissonSchedule } from './schedule.js';
 import { judge } from './targets.js';
-import { CONTENDERS, PER_SECOND } from './workload.js';
+import { CONTENDERS, PER_SECOND, ROW_COUNTS } from './workload.js';
 
 /** About 100 s after its start, every Node.js process runs a full garbage collection. The warm-up lasts beyond that. */
 export const INVALIDATION_DEFAULTS = {
@@ -31,7 +31,7 @@ export const invalidation: Bench<InvalidationResult> = {
     const warmUpSeconds = countOption(args, '--warm-up') ?? defaults.warmUpSeconds;
     const seconds = countOption(args, '--seconds') ?? defaults.seconds;
     const chosen = choicesOption(args, '--only', CONTENDERS);
-    const parts = choicesOption(args, '--parts', ['plain', 'delayed', 'hits', 'sizes']);
+    const parts = choicesOption(args, '--parts', ['plain', 'delayed', 'hits', 'rows', 'sizes']);
     checkRequirements('invalidation', ['ip', 'tc'], 'redis');
 
     async function measureOn(network: Network): Promise<InvalidationResult['contenders']> {
@@ -52,9 +52,24 @@ export const invalidation: Bench<InvalidationResult> = {
       hitsUs.push(await measureHits(hits));
       nestHitsUs.push({ small: await measureNestHits(hits, 'small'), list: await measureNestHits(hits, 'list') });
     }
+    const rowHitsUs = [];
+    for (let run = 0; run < (parts.includes('rows') ? runs : 0); run++) {
+      for (const rows of ROW_COUNTS) rowHitsUs.push({ rows, ...(await measureRowHits(hits, rows)) });
+    }
     const sizes = parts.includes('sizes') ? await measureSizes(defaults.sizes, runs) : [];
     const bentocacheVersion = versionOf('bentocache');
-    return { warmUpSeconds, seconds, runs, bentocacheVersion, contenders, delayed, hitsUs, nestHitsUs, sizes };
+    return {
+      warmUpSeconds,
+      seconds,
+      runs,
+      bentocacheVersion,
+      contenders,
+      delayed,
+      hitsUs,
+      nestHitsUs,
+      rowHitsUs,
+      sizes,
+    };
   },
 
   table: invalidationTable,

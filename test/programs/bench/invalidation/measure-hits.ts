@@ -2,7 +2,15 @@ import { Worker } from '../processes.js';
 import { median, rounded, roundedAll } from '../statistics.js';
 import { startBroker } from '../transports/broker.js';
 import type { SizeFigures, SizeResult } from './result.js';
-import { HIT_CACHES, type HitCache, NEST_READERS, type NestReader, type ValueKind } from './workload.js';
+import {
+  COPYING_CACHES,
+  type CopyingCache,
+  HIT_CACHES,
+  type HitCache,
+  NEST_READERS,
+  type NestReader,
+  type ValueKind,
+} from './workload.js';
 
 const HIT_TIMER = new URL('./hit-timer.js', import.meta.url);
 const SIZE_TIMER = new URL('./size-timer.js', import.meta.url);
@@ -16,6 +24,11 @@ const SHARES: Partial<Record<string, number>> = { store: 0.05, redis: 0.01 };
 /** The CPU time of a hit in each cache, µs. */
 export function measureHits(hits: number): Promise<Record<HitCache, number>> {
   return timeHits(HIT_CACHES, hits, 'cpu', []);
+}
+
+/** The CPU time of a hit with this many rows, µs. */
+export function measureRowHits(hits: number, rows: number): Promise<Record<CopyingCache, number>> {
+  return timeHits(COPYING_CACHES, Math.ceil(hits / rows), 'cpu', [`${rows}`]);
 }
 
 /** The elapsed time of a hit, µs, since a reader of Redis also waits. */

@@ -1,4 +1,4 @@
-import type { Contender, HitCache, NestReader, ValueKind } from './workload.js';
+import type { Contender, CopyingCache, HitCache, NestReader, ValueKind } from './workload.js';
 
 /** One contender in one run. */
 export interface Figures {
@@ -45,6 +45,8 @@ export interface InvalidationResult extends Durations {
   readonly delayed?: InvalidationResult['contenders'];
   /** The elapsed time of a hit in each run, µs. */
   readonly nestHitsUs?: readonly Record<ValueKind, Record<NestReader, number>>[];
+  /** The CPU time of a hit in each run, µs, by the number of its rows. */
+  readonly rowHitsUs?: readonly ({ readonly rows: number } & Record<CopyingCache, number>)[];
   readonly sizes?: readonly SizeResult[];
 }
 
@@ -60,6 +62,15 @@ export function nestRatiosOf(
   other: NestReader,
 ): number[] {
   return nestHitsUs.map(run => run[kind][ours] / run[kind][other]);
+}
+
+export function rowHitsOf({ rowHitsUs = [] }: InvalidationResult, rows: number): Record<CopyingCache, number>[] {
+  return rowHitsUs.filter(run => run.rows === rows);
+}
+
+/** The cost of a hit as a share of bentocache's, in each run. */
+export function rowRatiosOf(result: InvalidationResult, rows: number, cache: CopyingCache): number[] {
+  return rowHitsOf(result, rows).map(run => run[cache] / run.bentocache);
 }
 
 /** The cost in the large cache divided by that in the small one, in each run. */

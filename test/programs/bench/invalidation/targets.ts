@@ -4,10 +4,12 @@ import {
   type InvalidationResult,
   nestRatiosOf,
   ratiosOf,
+  rowRatiosOf,
   SIZE_FIGURES,
   sizeRatiosOf,
   withDelay,
 } from './result.js';
+import { ROW_COUNTS } from './workload.js';
 
 export function judge(result: InvalidationResult): Verdict[] {
   const { gwyh } = result.contenders;
@@ -17,6 +19,11 @@ export function judge(result: InvalidationResult): Verdict[] {
     ...medianAtMost('invalidation', 'p50, gwyh / Redis transport', ratiosOf(result, 'redis', 'p50Ms'), 0.9),
     ...totals.map(name => atMost('invalidation', name, gwyh![name], 0)),
     ...medianAtMost('hit', 'CPU, gwyh / lru-cache', hitRatiosOf(result, 'gwyh'), 1.5),
+    ...ROW_COUNTS.flatMap(rows =>
+      (['gwyh', 'decorator'] as const).flatMap(cache =>
+        medianAtMost(`hit of ${rows} row(s)`, `CPU, ${cache} / bentocache`, rowRatiosOf(result, rows, cache), 0.5),
+      ),
+    ),
     ...medianAtMost('with a delay', 'p50, gwyh / Redis transport', ratiosOf(withDelay(result), 'redis', 'p50Ms'), 0.8),
     ...medianAtMost('hit', 'decorator / lru-cache', nestRatiosOf(result, 'small', 'decorator', 'lru-cache'), 2),
     ...medianAtMost('hit of a list', 'GwyhKeyvStore / Redis', nestRatiosOf(result, 'list', 'store', 'redis'), 0.15),

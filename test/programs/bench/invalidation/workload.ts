@@ -14,6 +14,11 @@ export const VALUE_KINDS = ['small', 'list'] as const;
 export type ValueKind = (typeof VALUE_KINDS)[number];
 export const LIST_ROWS = 50;
 
+/** The caches that give each reader its own value with their default options, and the sizes of those values. */
+export const COPYING_CACHES = ['gwyh', 'decorator', 'bentocache'] as const;
+export type CopyingCache = (typeof COPYING_CACHES)[number];
+export const ROW_COUNTS = [1, 20, 1_000] as const;
+
 export const REPLICAS = 8;
 
 /** In the rows with a delay: the replicas, and the time from any host to another. */
@@ -43,4 +48,18 @@ export function valueOf(id: number): object {
 
 export function listOf(id: number): object {
   return Array.from({ length: LIST_ROWS }, (_, row) => valueOf(id + row));
+}
+
+/** What a query returns: one row, or an array of them. Each has ten fields, with a date and an array. */
+export function rowsOf(id: number, count: number): object {
+  const rows = Array.from({ length: count }, (_, row) => ({
+    ...valueOf(id + row),
+    sku: `SKU-${id + row}`,
+    stock: row,
+    shopId: 7,
+    discount: null,
+    createdAt: new Date(1_700_000_000_000 + row),
+    tags: ['new', 'sale'],
+  }));
+  return count === 1 ? rows[0]! : rows;
 }

@@ -8,6 +8,8 @@ import {
   invalidationCells,
   NEST_HIT_HEAD,
   nestHitCells,
+  ROW_HIT_HEAD,
+  rowHitCells,
 } from '../../bench/invalidation/invalidation-table.js';
 import { HIT_ROUNDS } from '../../bench/invalidation/measure-hits.js';
 import type { InvalidationResult } from '../../bench/invalidation/result.js';
@@ -48,10 +50,15 @@ export const hits: Section<InvalidationResult> = {
   shows: ({ hitsUs }) => hitsUs.length > 0,
   countRuns: results => results.flatMap(({ hitsUs }) => hitsUs).length,
   body(results) {
+    const withRows = [
+      `Both caches give each reader its own copy by default. A row has ten fields, with a date and an array.`,
+      markdownTable(ROW_HIT_HEAD, rowHitCells(results)),
+    ];
     return [
       `A hit is one awaited read of a small object with a TTL, among 1,000 entries. Each cache has a process of its own. They take
 turns, and a run gives the median of ${HIT_ROUNDS} rounds.`,
       markdownTable(HIT_HEAD, hitCells(results)),
+      ...(results.some(({ rowHitsUs = [] }) => rowHitsUs.length > 0) ? withRows : []),
       `The same reads in a Nest application, as elapsed time. cache-manager is \`get()\` of \`CacheModule\`, and Redis is on loopback.`,
       markdownTable(NEST_HIT_HEAD, nestHitCells(results)),
     ];
