@@ -63,6 +63,13 @@ export const BOOKS = [
       assert.deepEqual(await callAll(instances, 'books/findOne', 'unknown'), [null, null, null]);
     },
   },
+  {
+    title: 'each form of a result is cached with its class, or draws a warning and has a remedy',
+    async run({ a }) {
+      await a.call('callers/checkForms');
+      await a.call('books/retitle', ISBN, 'Emma');
+    },
+  },
 ];
 
 export const TAGGED_BOOKS = [

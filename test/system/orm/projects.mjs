@@ -18,9 +18,7 @@ const NEST_12 = {
   '@nestjs/microservices': '12.6.3',
   '@nestjs/platform-express': '12.6.3',
 };
-const LODASH = { '@types/lodash': '4.17.28', lodash: '4.18.1' };
 const TYPEORM = {
-  ...LODASH,
   '@nestjs-cls/transactional': '3.3.0',
   '@nestjs-cls/transactional-adapter-typeorm': '1.4.1',
   'class-transformer': '0.5.1',
@@ -61,11 +59,11 @@ export const PROJECTS = {
     apps: { 'mikro-orm-7': MIKRO_ORM, 'mikro-orm-books': BOOKS },
   },
   prisma: {
-    packages: { ...NEST, ...LODASH, '@prisma/adapter-pg': '7.10.1', '@prisma/client': '7.10.1', prisma: '7.10.1' },
+    packages: { ...NEST, '@prisma/adapter-pg': '7.10.1', '@prisma/client': '7.10.1', prisma: '7.10.1' },
     apps: { prisma: BANK, 'prisma-extended': BANK, 'prisma-books': TAGGED_BOOKS },
   },
   mongoose: {
-    packages: { ...NEST_12, ...LODASH, '@nestjs/mongoose': '12.0.1', mongoose: '9.14.2' },
+    packages: { ...NEST_12, '@nestjs/mongoose': '12.0.1', mongoose: '9.14.2' },
     apps: { 'mongoose-books': MONGOOSE_BOOKS },
   },
   sequelize: {

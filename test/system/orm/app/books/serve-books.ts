@@ -1,7 +1,9 @@
 import { Injectable, type ModuleMetadata, type Type } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
+import { GwyhNode } from 'nestjs-gwyh';
 import { ignoreRollback, Rollback, type Work } from '../database';
 import { outsideHandlers, Probe, serve } from '../serve';
+import { checkForm, type ResultForm } from './result-forms';
 
 interface Books<Tx> {
   findOne(isbn: string, tx?: Tx): Promise<{ title: string; author: { name: string } } | null>;
@@ -14,12 +16,13 @@ interface Application<Orm, Tx> extends ModuleMetadata {
   /** The query of `findOne()`. */
   findUncached(orm: Orm, isbn: string): Promise<unknown>;
   transaction(orm: Orm, work: Work<Tx>): Promise<unknown>;
+  forms: Record<string, ResultForm<Orm>>;
   services?: Record<string, Type>;
 }
 
 /** Starts an application of docs/guides/orms.md, with the callers that the scenarios need. */
 export function serveBooks<Orm, Tx>(application: Application<Orm, Tx>) {
-  const { books, token, findUncached, transaction, services, imports, providers = [] } = application;
+  const { books, token, findUncached, transaction, forms, services, imports, providers = [] } = application;
 
   @Injectable()
   class Callers {
@@ -42,6 +45,11 @@ export function serveBooks<Orm, Tx>(application: Application<Orm, Tx>) {
 
     async modifyResult(isbn: string) {
       (await this.books.findOne(isbn))!.author.name = 'Modified';
+    }
+
+    async checkForms() {
+      const node = this.modules.get(GwyhNode, { strict: false });
+      for (const [name, form] of Object.entries(forms)) await checkForm(node, this.orm, name, form);
     }
 
     async readRepeatedly(isbn: string, reads: number) {

@@ -22,7 +22,6 @@ type Database = NodePgDatabase<typeof schema>;
 
 const cacheModule = GwyhCacheModule.forRoot({
   transactions: ['DRIZZLE'],
-  copy: structuredClone,
   distribute: true,
   verify: 0.01,
   partitionTtlMs: '10s',
@@ -50,4 +49,8 @@ serveBooks<Database, Database>({
   token: 'DRIZZLE',
   findUncached: (db, isbn) => db.query.books.findFirst({ where: eq(books.isbn, isbn), with: { author: true } }),
   transaction: (db, work) => db.transaction(work),
+  forms: {
+    'a row with its relation': { load: db => db.query.books.findFirst({ with: { author: true } }) },
+    'joined rows': { load: db => db.select().from(books).innerJoin(authors, eq(books.authorId, authors.id)) },
+  },
 });

@@ -42,7 +42,6 @@ const entities = [
 
 const cacheModule = GwyhCacheModule.forRoot({
   transactions: [MikroORM],
-  copy: structuredClone,
   distribute: true,
   verify: 0.01,
   partitionTtlMs: '10s',
@@ -79,4 +78,14 @@ serveBooks<EntityManager, unknown>({
   token: EntityManager,
   findUncached: (em, isbn) => em.findOne(Book, { isbn }, { populate: ['author'] }),
   transaction: (em, work) => em.transactional(work),
+  forms: {
+    'an entity': {
+      load: em => em.fork().findOne(Book, { isbn: '978' }, { populate: ['author'] }),
+      remedy: book => wrap(book).toObject(),
+    },
+    'an entity without relations': {
+      load: em => em.fork().findOne(Author, { id: 1 }, { disableIdentityMap: true }),
+      remedy: author => wrap(author).toObject(),
+    },
+  },
 });

@@ -1,6 +1,5 @@
 import { Injectable } from '@nestjs/common';
 import { getConnectionToken, InjectModel, MongooseModule } from '@nestjs/mongoose';
-import cloneDeep from 'lodash/cloneDeep.js';
 import { type ClientSession, type Connection, Model, Schema, Types } from 'mongoose';
 import { GwyhModule } from 'nestjs-gwyh';
 import { GwyhCached, GwyhCacheModule, GwyhInvalidates } from 'nestjs-gwyh/cache';
@@ -26,7 +25,6 @@ const schema = new Schema<Book>({
 
 const cacheModule = GwyhCacheModule.forRoot({
   transactions: [getConnectionToken()],
-  copy: cloneDeep,
   distribute: true,
   classes: [Types.ObjectId, Types.Decimal128],
   verify: 0.01,
@@ -79,5 +77,13 @@ serveBooks<Connection, ClientSession>({
   token: getConnectionToken(),
   findUncached: (connection, isbn) => connection.model('Book').findOne({ isbn }).lean().exec(),
   transaction: (connection, work) => connection.transaction(work),
+  forms: {
+    'a lean object': { load: connection => connection.model('Book').findOne().lean().exec() },
+    'a document': { load: connection => connection.model('Book').findOne().exec(), remedy: book => book.toObject() },
+    'a document without arrays': {
+      load: connection => connection.model('Book').findOne().select('title').exec(),
+      save: async (book, connection) => (await book.save(), await connection.model('Book').findOne()).title,
+    },
+  },
   services: { documents: DocumentsService },
 });

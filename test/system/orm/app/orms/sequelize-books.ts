@@ -22,7 +22,6 @@ class Book extends Model {
 
 const cacheModule = GwyhCacheModule.forRoot({
   transactions: [Sequelize],
-  copy: structuredClone,
   distribute: true,
   verify: 0.01,
   partitionTtlMs: '10s',
@@ -60,4 +59,8 @@ serveBooks<Sequelize, Transaction>({
   token: Sequelize,
   findUncached: (_sequelize, isbn) => Book.findByPk(isbn, { include: Author }),
   transaction: (sequelize, work) => sequelize.transaction(work),
+  forms: {
+    'an instance': { load: () => Book.findOne(), save: async book => (await (await book.save()).reload()).title },
+    'an instance with include': { load: () => Book.findOne({ include: Author }), remedy: book => book.toJSON() },
+  },
 });

@@ -1,5 +1,4 @@
 import { Module } from '@nestjs/common';
-import cloneDeep from 'lodash/cloneDeep.js';
 import { GwyhModule } from 'nestjs-gwyh';
 import { GwyhCacheModule } from 'nestjs-gwyh/cache';
 import { Prisma } from '../../generated/client';
@@ -11,7 +10,6 @@ import { PrismaService } from './prisma.service';
     GwyhModule.forRoot({ service: 'books' }),
     GwyhCacheModule.forRoot({
       transactions: [PrismaService],
-      copy: cloneDeep,
       distribute: true,
       classes: [Prisma.Decimal],
       verify: 0.01,

@@ -1,6 +1,5 @@
 import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import cloneDeep from 'lodash/cloneDeep.js';
 import { GwyhModule } from 'nestjs-gwyh';
 import { GwyhCacheModule } from 'nestjs-gwyh/cache';
 import { DataSource } from 'typeorm';
@@ -14,7 +13,6 @@ import { Author, Book, Chapter } from './entities';
     GwyhModule.forRoot({ service: 'books' }),
     GwyhCacheModule.forRoot({
       transactions: [DataSource],
-      copy: cloneDeep,
       distribute: true,
       classes: [Author, Book, Chapter],
       verify: 0.01,
