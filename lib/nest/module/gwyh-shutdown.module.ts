@@ -7,6 +7,7 @@ import { setHookOrder } from '../internals/container.js';
 export class LastShutdownHook implements OnModuleInit, OnApplicationShutdown {
   hasStartupBegun = false;
   private readonly callbacks: (() => Promise<void>)[] = [];
+  private readonly startupCallbacks: (() => void)[] = [];
 
   constructor(moduleRef: ModuleRef) {
     setHookOrder(moduleRef, 'stop-last');
@@ -16,8 +17,13 @@ export class LastShutdownHook implements OnModuleInit, OnApplicationShutdown {
     this.callbacks.push(callback);
   }
 
+  addToStartup(callback: () => void): void {
+    this.startupCallbacks.push(callback);
+  }
+
   onModuleInit(): void {
     this.hasStartupBegun = true;
+    for (const callback of this.startupCallbacks.splice(0)) callback();
   }
 
   async onApplicationShutdown(): Promise<void> {

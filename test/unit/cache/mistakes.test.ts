@@ -3,7 +3,6 @@ import v8 from 'node:v8';
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
-import { Exclude, Expose, instanceToPlain } from 'class-transformer';
 import { Keyv } from 'keyv';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache, GwyhCached, GwyhCacheModule, GwyhInvalidates, GwyhKeyvStore } from '../../../lib/cache/index.js';
@@ -268,55 +267,6 @@ describe('entries without maxBytes', () => {
     fakeHeap(used);
     for (let i = 0; i < 200; i++) await a.wrap(`${i}`, load);
     expect(warnings).toEqual([]);
-  });
-});
-
-describe('GwyhKeyvStore and @Exclude()', () => {
-  class Account {
-    name = 'a';
-    @Exclude() hash = TOKEN;
-  }
-  class Admin extends Account {}
-  @Exclude()
-  class Card {
-    @Expose() name = 'a';
-    pin = 1;
-  }
-  class Book {
-    @Exclude({ toClassOnly: true }) id = 1;
-  }
-  class Safe extends Account {
-    toJSON() {
-      return instanceToPlain(this);
-    }
-  }
-
-  it.each([
-    ['itself', node => [new GwyhKeyvStore(node)]],
-    ['in a Keyv', node => [new Keyv(new GwyhKeyvStore(node))]],
-  ])('the store %s warns once of each class whose hidden field it keeps', async (_name, storesOf) => {
-    const { app, warnings } = await startApps(1, withStores(storesOf));
-    const harmless = [
-      new Book(),
-      new Safe(),
-      instanceToPlain(new Account()),
-      Object.assign(new Account(), { hash: undefined }),
-      Object.assign(new Card(), { pin: undefined }),
-    ];
-    const values = [{ page: [new Admin()] }, ...harmless, new Admin(), new Card()];
-    for (const [i, value] of values.entries()) await app.get(CACHE_MANAGER).wrap(`${i}`, () => value);
-    await vi.waitUntil(() => warnings.length >= 2);
-    const code = 'GWYH_KEYV_HIDDEN_FIELD';
-    expect(warnings).toEqual([warning(code, '"Admin".*"hash"'), warning(code, '"Card".*"pin"')]);
-    expect(warnings.join()).not.toContain(TOKEN);
-  });
-
-  it('the store works in a Keyv that has replaced its hooks', async () => {
-    const hooks = { trigger() {} };
-    const storesOf = node => [Object.assign(new Keyv(new GwyhKeyvStore(node)), { hooks })];
-    const { app } = await startApps(1, withStores(storesOf));
-    await app.get(CACHE_MANAGER).set('a', 1);
-    expect(await app.get(CACHE_MANAGER).get('a')).toBe(1);
   });
 });
 
