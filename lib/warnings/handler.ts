@@ -2,19 +2,11 @@ import type { Entries } from './entry.js';
 
 export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   GWYH_HANDLER_FAILED: {
-    cause: 'A handler threw an error, or its Promise or Observable failed.',
+    cause: 'A handler or a processing hook threw an error, or its Promise or Observable failed.',
     remedy:
       'Fix the error in the message. In a queue group, retry transient errors with `attempts`, and skip permanent ' +
       'ones with `retryIf`.',
     see: '../guides/queue-groups.md#retries',
-  },
-  GWYH_HANDLER_DISPATCH_FAILED: {
-    cause: 'An error occurred while an event was being passed to its handlers, for example in a processing hook.',
-    remedy: 'Fix the error in the stack trace.',
-  },
-  GWYH_HANDLER_RETRY_IF_FAILED: {
-    cause: 'The `retryIf` function of a handler threw an error. The event is treated as retryable.',
-    remedy: 'Make `retryIf` return a boolean for any thrown value.',
   },
   GWYH_HANDLER_ON_PROVIDER: {
     cause:
@@ -75,16 +67,6 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
       'Handlers of a queue group or of a request have run much longer than usual, and other messages are waiting for ' +
       'their `concurrency` slots. A request counts only once its caller has given up.',
     remedy: 'Add a timeout, such as `AbortSignal.timeout()`, to the calls that the handlers await.',
-  },
-  GWYH_HANDLER_BACKLOG_OVERDUE: {
-    cause:
-      'Events have waited too long for a handler, an ordering key or the event loop, because they arrive faster than they are ' +
-      'handled.',
-    remedy: 'Raise `concurrency`, make the handler faster, or choose a finer ordering key.',
-  },
-  GWYH_HANDLER_BACKLOG_FULL: {
-    cause: 'The events that wait for handlers have reached `maxHandlerBacklogBytes`, so an event was dropped.',
-    remedy: 'Look for stuck handlers. Otherwise, raise `concurrency` or `maxHandlerBacklogBytes`.',
   },
   GWYH_HANDLER_SERVER_CLOSED: {
     cause:

@@ -33,10 +33,6 @@ export const MODULE_WARNINGS: Entries<'MODULE'> = {
       'has finished, or after providers have been destroyed. This fails the start of an application with handlers.',
     remedy: 'Upgrade `nestjs-gwyh`, or return to your previous version of `@nestjs/core`.',
   },
-  GWYH_MODULE_HOOK_FAILED: {
-    cause: 'A method with `@OnGwyhMissed()` or `@OnGwyhUndelivered()` threw an error.',
-    remedy: 'Fix the error in the stack trace, or catch it in the method.',
-  },
   GWYH_MODULE_ENHANCERS_SKIPPED: {
     cause:
       'The application has global guards, pipes, interceptors or filters that do not run for the handlers of this ' +

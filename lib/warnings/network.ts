@@ -1,15 +1,13 @@
 import type { Entries } from './entry.js';
 
 export const NETWORK_WARNINGS: Entries<'NETWORK'> = {
-  GWYH_NETWORK_LOOKUP_SLOW: {
-    cause: 'A DNS lookup or a discovery function in `peers` has not answered yet.',
-    remedy: 'Allow DNS in the firewall or egress policy. If `peers` is a function, check what it waits for.',
-  },
   GWYH_NETWORK_LOOKUP_FAILED: {
     cause:
-      'An entry of `peers` could not be resolved. The name is wrong, no pod is published yet, or a discovery ' +
-      'function failed. The lookup is retried.',
-    remedy: 'Check `peers`. On Kubernetes, set `publishNotReadyAddresses` on the headless Service.',
+      'An entry of `peers` could not be resolved, or its lookup has not answered yet. The name is wrong, no pod is ' +
+      'published yet, DNS is blocked, or a discovery function failed. The lookup is retried.',
+    remedy:
+      'Check `peers`, and allow DNS in the firewall. On Kubernetes, set `publishNotReadyAddresses` on the headless ' +
+      'Service.',
   },
   GWYH_NETWORK_FAMILY_MISMATCH: {
     cause: 'A peer has only IPv6 addresses while this instance is bound to IPv4, or the reverse.',
@@ -32,17 +30,11 @@ export const NETWORK_WARNINGS: Entries<'NETWORK'> = {
     remedy: 'Raise the MTU of the network or tunnel to at least 1,280 bytes.',
     see: '../operations/production.md#network',
   },
-  GWYH_NETWORK_OFFLOAD_DROPPED: {
-    cause:
-      'The network path to a member drops datagrams that are sent with segmentation offload. They are now sent one ' +
-      'at a time, which uses more CPU.',
-    remedy: 'Update the network driver or plugin, or set `offload: false`.',
-    see: '../operations/production.md#segmentation-offload',
-  },
   GWYH_NETWORK_OFFLOAD_DISABLED: {
     cause:
-      'Segmentation offload failed on this socket and was turned off. No data was lost, but sending uses more CPU.',
-    remedy: 'No action is required. To avoid the attempt, set `offload: false`.',
+      'Segmentation offload was turned off, because it failed on this socket, or the path to a member drops such ' +
+      'datagrams. They are now sent one at a time, which uses more CPU.',
+    remedy: 'Update the network driver or plugin, or set `offload: false`.',
     see: '../operations/production.md#segmentation-offload',
   },
 };

@@ -10,15 +10,19 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
   },
   GWYH_SHUTDOWN_INTERRUPTED: {
     cause:
-      'The process exited during its shutdown, while handlers were running. This warning goes to stderr instead of ' +
-      'the logger.',
-    remedy: 'Remove `process.exit()` from other SIGTERM listeners. Flush traces in `onApplicationShutdown()`.',
+      'The process exited before `close()` had ended, typically through `process.exit()` or an uncaught error. The ' +
+      'caches of the other instances take that for a crash. The message says if handlers were running, or if events ' +
+      'or invalidations were unsent. This warning goes to stderr instead of the logger.',
+    remedy:
+      'Await `app.close()` or `node.close()` before the process exits. Remove `process.exit()` from other SIGTERM ' +
+      'listeners, and flush traces in `onApplicationShutdown()`.',
+    see: '../guarantees.md#crashes',
   },
   GWYH_SHUTDOWN_HANDLERS_RUNNING: {
     cause:
-      'Handlers or `@OnGwyhUndelivered()` methods were still running when the grace period ended. The shutdown ' +
-      'continues without them.',
-    remedy: 'Raise `gracePeriodMs`, or make them finish sooner.',
+      'Handlers, `@OnGwyhUndelivered()` methods or calls of `handleDisconnect()` were still running at their ' +
+      'deadline. The shutdown continues without them.',
+    remedy: 'Raise `gracePeriodMs`, or `requestsTimeout` for socket.io, or make them finish sooner.',
   },
   GWYH_SHUTDOWN_BACKLOG_DROPPED: {
     cause:
@@ -28,33 +32,11 @@ export const SHUTDOWN_WARNINGS: Entries<'SHUTDOWN'> = {
   },
   GWYH_SHUTDOWN_HANDOVER_PENDING: {
     cause:
-      'The instance is shutting down with unfinished queue group events that it emitted, and no other instance has ' +
-      'taken them over yet.',
-    remedy: 'Give the process more time to stop, for example with `terminationGracePeriodSeconds`.',
+      'The instance is shutting down with events that it emitted for a queue group or a service, and no other ' +
+      'instance has taken them over yet.',
+    remedy:
+      'Give the process more time to stop, for example with `terminationGracePeriodSeconds`. If the service has no ' +
+      'running replica, start it, and check the spelling of its name.',
     see: '../how-it-works.md#graceful-shutdown',
-  },
-  GWYH_SHUTDOWN_SERVICE_ABSENT: {
-    cause: 'The instance is shutting down with events for a service that has no running replica.',
-    remedy: 'Start that service, and check the spelling of its name.',
-  },
-  GWYH_SHUTDOWN_HANDLERS_UNKNOWN: {
-    cause:
-      'The instance shut down before some members had reported their current handlers. A queue group that has just ' +
-      'started may have missed its last events.',
-    remedy: 'Check the network and the CPU load, or raise `closeTimeoutMs`.',
-  },
-  GWYH_SHUTDOWN_SKIPPED: {
-    cause:
-      'The process exited without leaving the cluster, typically through `process.exit()` or an uncaught error. The ' +
-      'caches of the other instances take that for a crash. This warning goes to stderr instead of the logger.',
-    remedy: 'Await `app.close()` or `node.close()` before the process exits.',
-    see: '../guarantees.md#crashes',
-  },
-  GWYH_SHUTDOWN_UNSENT_MESSAGES: {
-    cause:
-      'The process exited before its events or cache invalidations were sent, typically through `process.exit()` ' +
-      'or an uncaught error. This warning goes to stderr instead of the logger.',
-    remedy: 'Await `app.close()` or `node.close()` before the process exits.',
-    see: '../guarantees.md#when-an-event-is-sent',
   },
 };

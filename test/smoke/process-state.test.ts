@@ -70,20 +70,20 @@ it.each([
 });
 
 it.each([
-  ['beside a cache', 'new GwyhCache(other);', '', ['GWYH_SHUTDOWN_SKIPPED']],
+  ['beside a cache', 'new GwyhCache(other);', '', ['without leaving']],
   ['after close()', 'new GwyhCache(other);', 'await node.close();', []],
   ['with the only cache', 'new GwyhCache(node);', '', []],
   [
     'with unsent invalidations',
     'new GwyhCache(other); const cache = new GwyhCache(node);',
     "for (let i = 0; i < 5_000; i++) void cache.invalidate('key:' + i);",
-    ['GWYH_SHUTDOWN_UNSENT_MESSAGES'],
+    ['with unsent'],
   ],
-])('a process that exits %s is warned accordingly', async (_state, setUp, end, codes) => {
+])('a process that exits %s is warned accordingly', async (_state, setUp, end, problems) => {
   const { stderr } = await run(`
     const options = { bind: '127.0.0.1:0', peers: [], logger: { log() {}, warn() {}, error() {} } };
     // It stands for another process.
-    const other = new GwyhNode({ ...options, mutedWarnings: ['GWYH_SHUTDOWN_SKIPPED'] });
+    const other = new GwyhNode({ ...options, mutedWarnings: ['GWYH_SHUTDOWN_INTERRUPTED'] });
     await other.start();
     const node = new GwyhNode({ ...options, peers: ['127.0.0.1:' + other.address.port] });
     ${setUp}
@@ -94,5 +94,5 @@ it.each([
     await node.request('last', new Uint8Array());
     ${end}
     process.exit();`);
-  expect(stderr.match(/GWYH_\w+/g) ?? []).toEqual(codes);
+  expect(stderr.match(/.*GWYH_.*/g) ?? []).toEqual(problems.map(text => expect.stringContaining(text)));
 });

@@ -36,7 +36,7 @@ export class TriggerBus {
     const sending = this.send(trigger, prepare);
     // Code written for the in-memory PubSub rarely awaits it.
     sending.catch((error: Error) =>
-      this.errors.add('GWYH_GRAPHQL_PUBLISH_FAILED', `A GraphQL event was not sent. ${error?.message}`),
+      this.errors.add('GWYH_EVENT_NOT_SENT', `A GraphQL event was not sent. ${error?.message}`),
     );
     return sending;
   }
@@ -101,7 +101,7 @@ export class TriggerBus {
       await listener(event);
     } catch (error) {
       this.errors.add(
-        'GWYH_GRAPHQL_SUBSCRIBER_FAILED',
+        'GWYH_EVENT_LISTENER_FAILED',
         `A subscriber to GraphQL events threw: ${error instanceof Error ? error.stack : String(error)}`,
       );
     }

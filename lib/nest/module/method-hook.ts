@@ -44,7 +44,10 @@ export class MethodHook {
           await runInCleanContext(() => instance[method]!(value));
         } catch (error) {
           const name = `${instance.constructor.name}.${String(method)}()`;
-          logger.error('GWYH_MODULE_HOOK_FAILED', `${this.name} method ${name} failed: ${describeHandlerError(error)}`);
+          logger.error(
+            'GWYH_EVENT_LISTENER_FAILED',
+            `${this.name} method ${name} failed: ${describeHandlerError(error)}`,
+          );
         }
       }),
     );

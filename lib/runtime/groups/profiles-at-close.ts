@@ -36,7 +36,7 @@ export class ProfilesAtClose {
     this.authors.clear();
     this.hasGivenUp = true;
     this.parts.settings.logger.warn(
-      'GWYH_SHUTDOWN_HANDLERS_UNKNOWN',
+      'GWYH_EVENT_NOT_CONFIRMED',
       `Shutting down before learning the current handlers of ${size === 1 ? '1 member' : `${size} members`}. ` +
         'A queue group whose first member has just started may have missed the last events of this node. ' +
         'Check the network and the CPU, or raise "closeTimeoutMs".',

@@ -47,7 +47,7 @@ export class Ending {
     this.warnedWaiting = waiting;
     if (!hasGrown) return false;
     this.parts.settings.logger.warn(
-      'GWYH_SHUTDOWN_SERVICE_ABSENT',
+      'GWYH_SHUTDOWN_HANDOVER_PENDING',
       `Still closing: events for services without a running replica (${waiting}) will be lost if this process is ` +
         'killed now. Start those services.',
     );

@@ -102,7 +102,7 @@ export class MissedNotifier {
   /** Reports the events from before a late first join, to the application and to these channels. */
   addLateJoin(apartMs: number, channels: readonly string[]): void {
     this.logger.warn(
-      'GWYH_CLUSTER_LATE_JOIN',
+      'GWYH_EVENT_MISSED',
       `Missed events: this instance ran beside others for ${Math.round(apartMs / 1_000)} s before it joined them. ` +
         'Check "peers" (GWYH_PEERS), DNS and the firewall.',
     );

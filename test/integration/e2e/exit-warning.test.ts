@@ -48,7 +48,7 @@ describe('a process that exits', { timeout: 60_000 }, () => {
     'names only the missing close() if its invalidation has left, with offload: %s',
     async offload => {
       const lines = await run(`${JOINED} await cache.invalidate('a')`, offload);
-      expect(lines).toEqual([expect.stringContaining('GWYH_SHUTDOWN_SKIPPED')]);
+      expect(lines).toEqual([expect.stringContaining('without leaving the cluster')]);
     },
   );
 

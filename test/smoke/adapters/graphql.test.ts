@@ -90,7 +90,7 @@ it('logs a subscriber that throws once in 10 s, and still calls the others', asy
   for (const pauseMs of [9_000, 2_000, 100]) {
     await here.publish('added', pauseMs);
     await cluster.pass(pauseMs, 100);
-    lines.push(cluster.warnings.filter(line => line.includes('GWYH_GRAPHQL_SUBSCRIBER_FAILED')).length);
+    lines.push(cluster.warnings.filter(line => line.includes('GWYH_EVENT_LISTENER_FAILED')).length);
   }
   expect(received).toHaveLength(3);
   expect(lines).toEqual([1, 1, 2]);
@@ -104,6 +104,6 @@ it('sends what JSON keeps of a payload with one warning, and rejects one that is
   await cluster.pass(100);
   expect(received).toEqual([1, 2].map(id => ({ id, author: {} })));
   expect(cluster.warnings).toEqual(
-    ['GWYH_GRAPHQL_PAYLOAD_LOSSY', 'GWYH_GRAPHQL_PUBLISH_FAILED'].map(code => expect.stringContaining(code)),
+    ['GWYH_GRAPHQL_PAYLOAD_LOSSY', 'GWYH_EVENT_NOT_SENT'].map(code => expect.stringContaining(code)),
   );
 });

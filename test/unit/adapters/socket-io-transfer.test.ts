@@ -110,7 +110,7 @@ describe('a handover', () => {
     const parts = link.tell.mock.calls.map(([, , [index, count, bytes]]) => `${index}/${count}: ${bytes.length}`);
     expect(parts).toEqual(['0/3: 0', '1/3: 64', '2/3: 36']);
     link.tell.mock.lastCall[3](new Error('Full.'));
-    expect(link.errors.add.mock.calls).toEqual([['GWYH_SOCKETIO_SESSIONS_NOT_SENT', expect.stringMatching(/Full\.$/)]]);
+    expect(link.errors.add.mock.calls).toEqual([['GWYH_SOCKETIO_RECOVERY_FAILED', expect.stringMatching(/Full\.$/)]]);
   });
 
   it('is dropped if a part is missing, or if its sender has fallen silent', () => {

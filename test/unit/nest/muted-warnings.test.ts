@@ -65,12 +65,12 @@ describe.each([
 });
 
 it('an adapter logs each error once per interval, unless it is muted', () => {
-  const { node, calls } = createNode({ mutedWarnings: ['GWYH_GRAPHQL_PUBLISH_FAILED'] });
+  const { node, calls } = createNode({ mutedWarnings: ['GWYH_EVENT_NOT_SENT'] });
   const errors = new ErrorLog(node);
-  errors.add('GWYH_GRAPHQL_PUBLISH_FAILED', 'First.');
-  errors.add('GWYH_GRAPHQL_SUBSCRIBER_FAILED', 'Second.');
-  errors.add('GWYH_GRAPHQL_SUBSCRIBER_FAILED', 'Third.');
-  expect(calls).toEqual([[expect.stringMatching(/^Second\..* \[GWYH_GRAPHQL_SUBSCRIBER_FAILED\]$/)]]);
+  errors.add('GWYH_EVENT_NOT_SENT', 'First.');
+  errors.add('GWYH_EVENT_LISTENER_FAILED', 'Second.');
+  errors.add('GWYH_EVENT_LISTENER_FAILED', 'Third.');
+  expect(calls).toEqual([[expect.stringMatching(/^Second\..* \[GWYH_EVENT_LISTENER_FAILED\]$/)]]);
 });
 
 it('a warning about the options can be muted', () => {

@@ -26,7 +26,7 @@ export async function reportFailedAttempt(attempt: FailedAttempt, logger: Log): 
       return retryIf === undefined || (await retryIf(error));
     } catch (fault) {
       logger.error(
-        'GWYH_HANDLER_RETRY_IF_FAILED',
+        'GWYH_EVENT_LISTENER_FAILED',
         `${subject} may be retried, because "retryIf" has thrown: ${describeHandlerError(fault)}`,
       );
       return true;

@@ -2,26 +2,26 @@ import { consoleLogger } from '../../base/logger.js';
 import type { Log } from '../../base/log.js';
 
 const MESSAGES = {
-  GWYH_SHUTDOWN_UNSENT_MESSAGES:
+  unsentMessages:
     'The process exits with unsent events or cache invalidations, which are lost. ' +
     'Await app.close() or node.close() before it exits.',
-  GWYH_SHUTDOWN_INTERRUPTED:
+  runningHandlers:
     'The process exits during its shutdown, while handlers are still running. If a SIGTERM listener calls ' +
     'process.exit(), as many tracing setups do, remove it, and do its work in onApplicationShutdown().',
-  GWYH_SHUTDOWN_SKIPPED:
+  noLeave:
     'The process exits without leaving the cluster. The other instances take that for a crash, and their caches may ' +
     'load all entries again. Await app.close() or node.close() before it exits.',
 };
 
-type ExitCode = keyof typeof MESSAGES;
+type ExitProblem = keyof typeof MESSAGES;
 
-/** The checks of all nodes and servers share a listener, and one line for each code. */
-const checks = new Map<() => boolean, [ExitCode, Log]>();
+/** The checks of all nodes and servers share a listener, and one line for each problem. */
+const checks = new Map<() => boolean, [ExitProblem, Log]>();
 
 /** Prints a line if the process exits while `applies()` is true. Returns a function that undoes this. */
-export function warnAtExit(code: ExitCode, applies: () => boolean, logger: Log): () => void {
+export function warnAtExit(problem: ExitProblem, applies: () => boolean, logger: Log): () => void {
   if (checks.size === 0) process.on('exit', warn);
-  checks.set(applies, [code, logger]);
+  checks.set(applies, [problem, logger]);
   return () => {
     checks.delete(applies);
     if (checks.size === 0) process.off('exit', warn);
@@ -29,12 +29,12 @@ export function warnAtExit(code: ExitCode, applies: () => boolean, logger: Log):
 }
 
 function warn(): void {
-  const due = [...checks].filter(([applies, [code, logger]]) => !logger.isMuted(code) && applies());
+  const due = [...checks].filter(([applies, [, logger]]) => !logger.isMuted('GWYH_SHUTDOWN_INTERRUPTED') && applies());
   const lines = new Map(due.map(([, line]) => line));
   // The other warnings have the same remedy.
-  const setupWarnings = lines.get('GWYH_SHUTDOWN_SKIPPED')?.setupWarnings ?? [];
+  const setupWarnings = lines.get('noLeave')?.setupWarnings ?? [];
   if (lines.size > 1 || setupWarnings.some(({ code }) => code === 'GWYH_SHUTDOWN_HOOKS_DISABLED'))
-    lines.delete('GWYH_SHUTDOWN_SKIPPED');
+    lines.delete('noLeave');
   // The application's logger may buffer its lines, and nothing asynchronous runs any more.
-  for (const [code, logger] of lines) logger.to(consoleLogger).warn(code, MESSAGES[code]);
+  for (const [problem, logger] of lines) logger.to(consoleLogger).warn('GWYH_SHUTDOWN_INTERRUPTED', MESSAGES[problem]);
 }

@@ -33,7 +33,7 @@ export class LeftBehindWarnings {
         'or emit more slowly.',
     );
     this.origins = this.summarize(
-      'GWYH_EVENT_LEFT_BEHIND',
+      'GWYH_EVENT_LISTENER_LEFT_BEHIND',
       ', which did not keep up and may miss events. Check its network, CPU and handlers, and raise "concurrency" ' +
         'if the handlers wait for I/O.',
     );

@@ -221,7 +221,7 @@ export class SeedResolver {
   private warnOfDelay(seed: Seed, name: string): void {
     if (this.resolved.has(name) || this.listed.has(seed) || this.failed.has(name)) return;
     this.logger.warn(
-      'GWYH_NETWORK_LOOKUP_SLOW',
+      'GWYH_NETWORK_LOOKUP_FAILED',
       `The lookup of the peer "${name}" has had no answer for ${SLOW_MS} ms. ` +
         `Still waiting; check "peers" (GWYH_PEERS)${isProvider(seed) ? '' : ' and the DNS server'}.`,
     );

@@ -90,7 +90,7 @@ it('close() logs the undecodable events that were held back, and drops those tha
     node.deliverBytes(Uint8Array.of(1));
     node.deliver('a');
   }
-  const countLogged = () => logger.lines.filter(line => line.includes('GWYH_EVENT_UNDECODABLE')).length;
+  const countLogged = () => logger.lines.filter(line => line.includes('cannot be decoded')).length;
   expect([countLogged(), server.metrics().eventsWaiting]).toEqual([1, 1]);
   await server.close();
   expect([countLogged(), server.metrics()]).toMatchObject([2, { eventsWaiting: 0, eventsDropped: 1 }]);

@@ -34,8 +34,8 @@ describe("the engine's report", () => {
     [{ type: 'narrow_path', maxBytes: 900 }, /above 900 bytes.*GWYH_NETWORK_MTU_TOO_SMALL/],
     [{ type: 'starved' }, /GWYH_CLUSTER_CPU_STARVATION/],
     [{ type: 'clock_skew', endpoint: { address: '10.9.0.1', port: 1 }, skewMs: 90_000 }, /by 90 s/],
-    [{ type: 'runs_dropped' }, /GWYH_NETWORK_OFFLOAD_DROPPED/],
-    [{ type: 'left_behind' }, /GWYH_EVENT_LEFT_BEHIND/],
+    [{ type: 'runs_dropped' }, /GWYH_NETWORK_OFFLOAD_DISABLED/],
+    [{ type: 'left_behind' }, /GWYH_EVENT_LISTENER_LEFT_BEHIND/],
     [{ type: 'missed', reason: 'lost', origin: undefined }, /GWYH_EVENT_MISSED/],
   ])('%j is logged, at the latest when the node closes', async (event, line) => {
     report({ id: other.id, origin: other.id, ...event });
@@ -150,10 +150,10 @@ async function startOnDefaultNetwork(options, others) {
     return this !== logger;
   });
   return () => {
-    const codes = [];
-    vi.spyOn(logger, 'to').mockReturnValue({ warn: code => codes.push(code.replace('GWYH_SHUTDOWN_', '')) });
+    const problems = [];
+    vi.spyOn(logger, 'to').mockReturnValue({ warn: (_, line) => problems.push(/exits (\w+ \w+)/.exec(line)[1]) });
     for (const listener of process.listeners('exit')) if (listener.name === 'warn') listener(0);
-    return codes;
+    return problems;
   };
 }
 
@@ -161,24 +161,24 @@ describe('a process that exits', () => {
   afterEach(() => cluster.outcome(node.close()));
 
   it.each([
-    [1, ['UNSENT_MESSAGES']],
+    [1, ['with unsent']],
     [0, []],
-  ])('with an unsent event and %i other instances warns of %j', async (count, codes) => {
+  ])('with an unsent event and %i other instances warns of %j', async (count, problems) => {
     const exit = await startOnDefaultNetwork({}, Array(count).fill({}));
     expect(exit()).toEqual([]);
     void node[INTERNALS].emitToService({ service: 'absent', timeoutMs: 10 }, 'job', bytes(), undefined);
-    expect(exit()).toEqual(codes);
+    expect(exit()).toEqual(problems);
   });
 
   it.each([
-    ['warns', {}, {}, ['SKIPPED']],
+    ['warns', {}, {}, ['without leaving']],
     ['does not warn as a visitor', { zone: 'gwyh-visitor' }, {}, []],
     ['does not warn if that is a visitor', {}, { tags: { 'gwyh-visitor': 'test' } }, []],
-  ])('while another node has a cache %s, until it has announced its end', async (_, own, others, codes) => {
+  ])('while another node has a cache %s, until it has announced its end', async (_, own, others, problems) => {
     const exit = await startOnDefaultNetwork(own, [others]);
     other.channel('gwyh.cache').onBroadcast(() => {});
     await pass(1_000);
-    expect(exit()).toEqual(codes);
+    expect(exit()).toEqual(problems);
     node[INTERNALS].announceEnd();
     expect(exit()).toEqual([]);
   });

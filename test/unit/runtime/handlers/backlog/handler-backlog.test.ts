@@ -40,7 +40,7 @@ describe('a full backlog', () => {
     add(large, 3, { bytes: PAYLOAD_BYTES + 1_000 });
     expect([steps, backlog.dropped, backlog.bytes]).toEqual([['dropped 0', 'dropped 1'], 2, 4_000]);
     expect(lab.missed).toEqual(times(2, () => ({ reason: 'overload', origin: { id: 'b' }, count: 1, lane: '' })));
-    expect(lab.warnings).toEqual([expect.stringMatching(/^GWYH_HANDLER_BACKLOG_FULL .* waited for large:/)]);
+    expect(lab.warnings).toEqual([expect.stringMatching(/^GWYH_EVENT_MISSED .* waited for large:/)]);
     backlog.clear();
     expect(lab.warnings).toHaveLength(2);
   });
@@ -68,7 +68,7 @@ describe('a waiting event', () => {
     expect([lab.missed, lab.timers.size]).toEqual([[], 1]);
     lab.pass(1);
     expect(lab.missed).toEqual([{ reason: 'delayed', count: 2, lane: '' }]);
-    expect(lab.warnings).toEqual(['GWYH_HANDLER_BACKLOG_OVERDUE Events are overdue: 2 waiting for orders.']);
+    expect(lab.warnings).toEqual(['GWYH_EVENT_MISSED Events are overdue: 2 waiting for orders.']);
     add(queue);
     lab.pass(9_000);
     backlog.clear();

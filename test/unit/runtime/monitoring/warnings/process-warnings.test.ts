@@ -47,31 +47,28 @@ describe('a worker thread whose loop stands still', () => {
 });
 
 describe('a process that exits too early', () => {
-  const [UNSENT, SKIPPED] = ['GWYH_SHUTDOWN_UNSENT_MESSAGES', 'GWYH_SHUTDOWN_SKIPPED'];
+  const [UNSENT, RUNNING, SKIPPED] = ['unsentMessages', 'runningHandlers', 'noLeave'];
+  const TEXTS = { [UNSENT]: 'with unsent events', [RUNNING]: 'still running', [SKIPPED]: 'without leaving' };
 
   it.each([
-    [
-      'one line for each code',
-      [[UNSENT], [UNSENT], ['GWYH_SHUTDOWN_INTERRUPTED']],
-      [UNSENT, 'GWYH_SHUTDOWN_INTERRUPTED'],
-    ],
+    ['one line for each problem', [[UNSENT], [UNSENT], [RUNNING]], [UNSENT, RUNNING]],
     ['that it has not left the cluster', [[SKIPPED], [UNSENT, { applies: false }]], [SKIPPED]],
     ['not that beside a line with the same remedy', [[SKIPPED], [UNSENT]], [UNSENT]],
-    ['that if the other line is muted', [[SKIPPED], [UNSENT, { muted: [UNSENT] }]], [SKIPPED]],
+    ['that if the other line is muted', [[SKIPPED], [UNSENT, { muted: ['GWYH_SHUTDOWN_INTERRUPTED'] }]], [SKIPPED]],
     ['nothing if it has warned of missing hooks', [[SKIPPED, { setup: 'GWYH_SHUTDOWN_HOOKS_DISABLED' }]], []],
-  ])('prints %s', async (_, checks, codes) => {
+  ])('prints %s', async (_, checks, problems) => {
     // A copy of the module, which the nodes of other tests do not share.
     const { warnAtExit } = await import('../../../../../lib/runtime/monitoring/warnings/exit-warning.js?own');
     const [on, off] = ['on', 'off'].map(name => vi.spyOn(process, name).mockReturnThis());
     const printed = vi.spyOn(console, 'warn').mockReturnValue();
-    const removers = checks.map(([code, { applies = true, muted = [], setup } = {}]) => {
+    const removers = checks.map(([problem, { applies = true, muted = [], setup } = {}]) => {
       const log = new Log({ warn() {} }, muted);
       if (setup) log.warnOfSetup(setup, '');
-      return warnAtExit(code, () => applies, log);
+      return warnAtExit(problem, () => applies, log);
     });
     on.mock.calls[0][1]();
     for (const remove of removers) remove();
-    expect(printed.mock.calls.map(([line]) => /GWYH_\w+/.exec(line)[0])).toEqual(codes);
+    expect(printed.mock.calls).toEqual(problems.map(problem => [expect.stringContaining(TEXTS[problem])]));
     expect([on.mock.calls, off.mock.calls]).toEqual([[['exit', expect.any(Function)]], on.mock.calls]);
   });
 });
