@@ -56,5 +56,5 @@ export class ChangeLog<Entry extends Change> {
 }
 
 function keysOf({ record }: Change): string[] {
-  return [record.catalog.json, record.name?.service ?? ''];
+  return [record.catalog.json, record.name.service];
 }

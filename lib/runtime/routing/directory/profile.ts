@@ -42,7 +42,7 @@ export class Catalog {
     this.patterns = patternNames.map(compileName);
   }
 
-  /** Whether the member has withdrawn its names or groups. Up to release 0.5.0, it says so only of groups. */
+  /** Whether the member has withdrawn its names or groups. */
   get isWithdrawn(): boolean {
     return this.names.has(DRAINING_KEY) || this.handling.draining === true;
   }
@@ -86,8 +86,7 @@ export interface ProfileReference {
 }
 
 export interface ProfileRecord extends Profile, ProfileReference {
-  /** Undefined for a member of release 0.2.0. */
-  readonly name: MemberName | undefined;
+  readonly name: MemberName;
   /** Author, version, tags and name as encoded, with any elements of a later version. */
   readonly json: string;
 }
@@ -246,6 +245,6 @@ function decodeRecord(json: string, catalog: Catalog): ProfileRecord | undefined
   if (typeof version !== 'number' || !Number.isInteger(version) || version < 0 || version >= 256 ** VERSION_BYTES) {
     return undefined;
   }
-  const name = typeof service === 'string' && typeof host === 'string' ? { service, host } : undefined;
-  return { author, version, tags: Object.freeze(tags), catalog, name, json };
+  if (typeof service !== 'string' || typeof host !== 'string') return undefined;
+  return { author, version, tags: Object.freeze(tags), catalog, name: { service, host }, json };
 }

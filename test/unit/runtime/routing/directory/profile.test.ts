@@ -80,20 +80,22 @@ describe('a message with profiles', () => {
     ),
   );
   const decode = body => new ProfileDecoder(({ version }) => (version === 1 ? base : undefined)).decode(body);
-  const RECORD = [ID, 1, {}];
+  const RECORD = [ID, 1, {}, 's', 'h'];
 
   it.each([
     ['has no catalog', [RECORD]],
     ['has a catalog that is no JSON', ['{', RECORD]],
     ['has names that are no strings', [{ names: [1], patterns: [] }, RECORD]],
+    ['has no host', [CATALOG, [ID, 1, {}, 's']]],
+    ['has a service that is no text', [CATALOG, [ID, 1, {}, 7, 'h']]],
     ['has no patterns', [{ names: [] }, RECORD]],
     ['has a record that is no list', [CATALOG, '7']],
-    ['has an author that is no string', [CATALOG, [[ID], 1, {}]]],
-    ['has an author that is no id', [CATALOG, ['abc', 1, {}]]],
-    ['has tags that are no strings', [CATALOG, [ID, 1, { a: 1 }]]],
+    ['has an author that is no string', [CATALOG, [[ID], 1, {}, 's', 'h']]],
+    ['has an author that is no id', [CATALOG, ['abc', 1, {}, 's', 'h']]],
+    ['has tags that are no strings', [CATALOG, [ID, 1, { a: 1 }, 's', 'h']]],
     ...['1', 1.5, -1, 2 ** 48].map(version => [
       `has the version ${JSON.stringify(version)}`,
-      [CATALOG, [ID, version, {}]],
+      [CATALOG, [ID, version, {}, 's', 'h']],
     ]),
     ['has edits that are no JSON', ['{"base":[', RECORD]],
     ['has edits that are no list', [{ base: [ID, 1], edits: 7 }, RECORD]],
@@ -106,9 +108,9 @@ describe('a message with profiles', () => {
     expect(decode(bodyOf(CATALOG, RECORD).subarray(0, -1))).toBeUndefined();
   });
 
-  it('names a member only with both service and host, and freezes its tags', () => {
-    const records = decode(bodyOf(CATALOG, [...RECORD, 's', 'h'], [...RECORD, 's'], [...RECORD, 7, 'h']));
-    expect(records.map(({ name }) => name)).toEqual([{ service: 's', host: 'h' }, undefined, undefined]);
+  it('names a member, and freezes its tags', () => {
+    const records = decode(bodyOf(CATALOG, RECORD));
+    expect(records.map(({ name }) => name)).toEqual([{ service: 's', host: 'h' }]);
     expect(Object.isFrozen(records[0].tags)).toBe(true);
   });
 
@@ -127,7 +129,8 @@ describe('a message with profiles', () => {
 it('equal catalogs are shared, and those that no member has are forgotten after every 64 new ones', () => {
   const held = [];
   const decoder = new ProfileDecoder(undefined, () => held);
-  const read = name => decoder.decode(bodyOf({ names: [String(name)], patterns: [] }, [ID, 1, {}]))[0].catalog;
+  const read = name =>
+    decoder.decode(bodyOf({ names: [String(name)], patterns: [] }, [ID, 1, {}, 's', 'h']))[0].catalog;
   held.push(read('held'));
   const unused = read('unused');
   for (let i = 0; i < 61; i++) read(i);
