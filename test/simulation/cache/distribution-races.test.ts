@@ -93,7 +93,7 @@ it.each([
 ])(
   'the age of an inner entry allows for clock drift: %i ms after an invalidation, the value is %s',
   async (ms, expected) => {
-    const { a, b, network, read } = await start();
+    const { a, b, network, read } = await start({ commitLagMs: 0 });
     const readRow = () => a.wrap('row', () => 'fetched', { distribute: false });
     await a.invalidate('row');
     await network.run(ms);

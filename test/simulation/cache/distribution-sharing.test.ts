@@ -91,37 +91,40 @@ describe('replicas in different zones', () => {
 
 describe('a page that is built from cached rows', () => {
   it.each([
-    { depth: 1, pauseMs: 2_000 },
-    { depth: 2, pauseMs: 2_000 },
-    { depth: 2, pauseMs: 2_000, commitLagMs: '16s' },
-  ])('is built once for each change on six replicas: %j', async ({ depth, pauseMs, commitLagMs }) => {
-    const { cluster, caches } = await startFleet(
-      { commitLagMs, ttlMs: Infinity },
-      Array.from({ length: 6 }, () => ({})),
-    );
-    const rows = [0, 0, 0];
-    let builds = 0;
-    function read(cache) {
-      const readRows = () => Promise.all(rows.map((_, id) => cache.wrap(`row:${id}`, () => rows[id])));
-      return cache.wrap('page', async () => {
-        builds++;
-        const page = await (depth === 1 ? readRows() : cache.wrap('list', readRows));
-        return cluster.sleep(200).then(() => page);
-      });
-    }
-    const readEverywhere = () =>
-      cluster.outcome(Promise.all(caches.map((cache, i) => cluster.sleep(15 + 15 * i).then(() => read(cache)))));
-    await readEverywhere();
-    for (const id of [0, 1, 0, 2]) {
-      builds = 0;
-      rows[id]++;
-      void caches[0].transaction(() => caches[0].invalidate(`row:${id}`));
-      expect(await readEverywhere()).toEqual(Array(6).fill(rows));
-      await cluster.pass(pauseMs);
+    { depth: 1, pauseMs: 2_000, commitLagMs: 0, expected: 1 },
+    { depth: 2, pauseMs: 2_000, commitLagMs: 0, expected: 1 },
+    { depth: 2, pauseMs: 2_000, expected: 2 },
+  ])(
+    'is built once for each change and recheck on six replicas: %j',
+    async ({ depth, pauseMs, commitLagMs, expected }) => {
+      const { cluster, caches } = await startFleet(
+        { commitLagMs, ttlMs: Infinity },
+        Array.from({ length: 6 }, () => ({})),
+      );
+      const rows = [0, 0, 0];
+      let builds = 0;
+      function read(cache) {
+        const readRows = () => Promise.all(rows.map((_, id) => cache.wrap(`row:${id}`, () => rows[id])));
+        return cache.wrap('page', async () => {
+          builds++;
+          const page = await (depth === 1 ? readRows() : cache.wrap('list', readRows));
+          return cluster.sleep(200).then(() => page);
+        });
+      }
+      const readEverywhere = () =>
+        cluster.outcome(Promise.all(caches.map((cache, i) => cluster.sleep(15 + 15 * i).then(() => read(cache)))));
       await readEverywhere();
-      expect(builds).toBe(1);
-    }
-  });
+      for (const id of [0, 1, 0, 2]) {
+        builds = 0;
+        rows[id]++;
+        void caches[0].transaction(() => caches[0].invalidate(`row:${id}`));
+        expect(await readEverywhere()).toEqual(Array(6).fill(rows));
+        await cluster.pass(pauseMs);
+        await readEverywhere();
+        expect(builds).toBe(expected);
+      }
+    },
+  );
 
   it('is shared if it holds too many rows to give each its age', async () => {
     const { cluster, caches } = await startFleet();

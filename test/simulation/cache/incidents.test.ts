@@ -223,6 +223,6 @@ it('each open cache logs the beginning of a partition with the missing member, a
       `warn: GwyhCache is partitioned, so entries expire after at most 10000 ms ("partitionTtlMs"). ${missing}`,
     ),
     `log: GwyhCache is partitioned, and may miss invalidations. ${missing}`,
-    ...Array(2).fill('log: GwyhCache is no longer partitioned. Entries have their full lifetime.'),
+    ...Array(2).fill('log: GwyhCache is no longer partitioned.'),
   ]);
 });

@@ -8,6 +8,8 @@ import { Replicas } from './replicas.js';
 import { SharedStore } from './shared-store.js';
 
 const logger = { warn() {} };
+/** An early expiry would hide an invalidation that was lost. */
+const crashTtlMs = Infinity;
 const KEYS = Array.from({ length: 48 }, (_, key) => key);
 const tagOf = key => `group-${key % 16}`;
 const keysOf = tag => KEYS.filter(key => tagOf(key) === tag).map(String);
@@ -15,14 +17,14 @@ const keysOf = tag => KEYS.filter(key => tagOf(key) === tag).map(String);
 /** Each has `peek()`, which returns what the instance itself holds. */
 export const CACHES = {
   GwyhCache(node, _shared, options = {}, replicas = new Replicas()) {
-    const cache = replicas.createCache(node, { ttlMs: Infinity, ...options });
+    const cache = replicas.createCache(node, { ttlMs: Infinity, crashTtlMs, commitLagMs: 0, ...options });
     return Object.assign(cache, {
       peek: key => (cache.has(key) ? cache.wrap(key, () => undefined, { verify: 0 }) : undefined),
     });
   },
   /** Used as CacheInterceptor does: each miss loads, and then sets. */
   GwyhKeyvStore(node) {
-    const keyv = new Keyv(new GwyhKeyvStore(node, { logger, sharedStoreLagMs: 0 }));
+    const keyv = new Keyv(new GwyhKeyvStore(node, { logger, crashTtlMs, sharedStoreLagMs: 0 }));
     return {
       peek: key => peek(keyv, key),
       wrap: async (key, load) => (await keyv.get(key)) ?? keyv.set(key, await load()),
@@ -31,7 +33,7 @@ export const CACHES = {
     };
   },
   'GwyhKeyvStore in front of a shared store'(node, shared) {
-    const store = new Keyv(new GwyhKeyvStore(node, { logger }));
+    const store = new Keyv(new GwyhKeyvStore(node, { logger, crashTtlMs }));
     const cache = createManager({ stores: [store, new Keyv(shared.connect(node))] });
     return {
       peek: key => peek(store, key),

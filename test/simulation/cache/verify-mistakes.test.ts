@@ -1,5 +1,5 @@
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhServer } from '../../../lib/index.js';
 import { gate, startCaches } from '../../support/nodes/cache-cluster.js';
@@ -12,7 +12,7 @@ const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 const inHandler = work => new InterceptorsConsumer().intercept([], [], {}, work, work);
 const directly = work => work();
 
-/** `transactions` sets `commitLagMs`, and runs the ORM's transactions within `cache.transaction()`. */
+/** An ORM that is tracked runs its transactions within `cache.transaction()`. */
 const MODES = {
   'without transactions': { commitLagMs: 0, call: inHandler },
   'with transactions': { commitLagMs: 16_000, call: inHandler, isFollowed: true },
@@ -117,10 +117,9 @@ const MENDED_BY_TRANSACTIONS = ['an invalidation before the commit', 'a read bef
 const MENDED_BY_RECHECKS = [...MENDED_BY_TRANSACTIONS, 'a replica that lags'];
 
 describe.each(Object.entries(MODES))('%s', (_name, mode) => {
-  const mended = mode.isFollowed ? MENDED_BY_TRANSACTIONS : MENDED_BY_RECHECKS;
   const names = Object.keys(MISTAKES);
   const remedied = names.filter(name => !SAME_REMEDY_AS_FIRST.includes(name));
-  const harmful = names.filter(name => mode.commitLagMs === 0 || !mended.includes(name));
+  const harmful = names.filter(name => mode.commitLagMs === 0 || !MENDED_BY_RECHECKS.includes(name));
 
   describe.each([3_000, 30_000, Infinity])('and a right write every %d ms', everyMs => {
     it.each(harmful)('%s is reported within two minutes', async name => {
@@ -134,7 +133,7 @@ describe.each(Object.entries(MODES))('%s', (_name, mode) => {
     });
 
     if (!mode.isFollowed) return;
-    it.each(mended)('%s gives no wrong read and no warning', async name => {
+    it.each(MENDED_BY_TRANSACTIONS)('%s gives no wrong read and no warning', async name => {
       const [code] = MISTAKES[name];
       expect(await run(mode, everyMs, { ...code, options: { verify: 0 } })).toMatchObject({ wrongReads: 0 });
       expect(await run(mode, everyMs, code)).toMatchObject({ warnings: [] });
@@ -165,6 +164,10 @@ it.each([
   const begin = () => inHandler(() => loaded.then(() => cache.wrap('k', () => 'old')));
   const early = order === 'before' ? begin() : undefined;
   await cache.transaction(() => cache.invalidate('k'));
+  // Past the commit's recheck.
+  const { now } = performance;
+  performance.now = () => now.call(performance) + 1_000;
+  onTestFinished(() => void delete performance.now);
   await cache.wrap('k', () => 'new');
   open();
   await (early ?? begin());
