@@ -26,7 +26,7 @@ export const SERVER: Record<GwyhServerMetricName, Definition> = {
 
 export const CACHE: Record<keyof GwyhCacheStats, Definition> = {
   entries: ['gwyh_cache_entries', 'Stored values.'],
-  bytes: ['gwyh_cache_bytes', 'Size of the stored values, if the cache has maxBytes.'],
+  bytes: ['gwyh_cache_bytes', 'Estimated size of the stored values.'],
   hits: ['gwyh_cache_hits_total', 'Reads answered from the cache.'],
   staleHits: ['gwyh_cache_stale_hits_total', 'Hits after the TTL, within staleMs.'],
   misses: ['gwyh_cache_misses_total', 'Reads not answered from the cache.'],

@@ -2,7 +2,7 @@
 export interface GwyhCacheStats {
   /** Stored values, including expired ones that have not been released yet. */
   entries: number;
-  /** The size of the stored values. Present only with `maxBytes`. */
+  /** The size of the stored values. Absent if `maxBytes` is `Infinity`. */
   bytes?: number;
   /** Reads that were served from a stored value. */
   hits: number;
@@ -66,10 +66,10 @@ export function statsOf(
   table: { readonly size: number; readonly bytes: number; readonly evictions: number },
   counters: Counters,
   { sendErrors, crashes }: { readonly sendErrors: number; readonly crashes: { readonly count: number | undefined } },
-  maxBytes: number | undefined,
+  maxBytes: number,
 ): GwyhCacheStats {
   const stats: GwyhCacheStats = { entries: table.size, ...counters, evictions: table.evictions, sendErrors };
-  if (maxBytes !== undefined) stats.bytes = table.bytes;
+  if (maxBytes !== Infinity) stats.bytes = table.bytes;
   if (crashes.count !== undefined) stats.crashExpiries = crashes.count;
   return stats;
 }

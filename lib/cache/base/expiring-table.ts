@@ -14,7 +14,7 @@ interface Expiring extends Tagged {
 
 export interface ExpiringTableOptions {
   readonly maxEntries: number;
-  readonly maxBytes: number | undefined;
+  readonly maxBytes: number;
   readonly node: { readonly isClosed: boolean };
   /** The clock on which rows expire. */
   readonly now: () => number;

@@ -28,7 +28,7 @@ export class HeldValues {
 
   set(id: string, value: HeldValue, since: Moment, bytes: number): void {
     const { maxBytes } = this.entries.settings;
-    if (bytes > (maxBytes ?? Infinity)) return;
+    if (bytes > maxBytes) return;
     const { start, header } = value;
     // Readers check the inherited tags, which could be thousands.
     const [ownTags] = header.own;
@@ -45,7 +45,7 @@ export class HeldValues {
       isPrivate: false,
       isExclusive: false,
       copy: undefined,
-      bytes: maxBytes === undefined ? 1 : bytes,
+      bytes,
       loadedAt: start.nodeAt,
       freshUntil,
       staleUntil: freshUntil,

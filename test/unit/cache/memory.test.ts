@@ -1,4 +1,5 @@
-import { afterEach, expect, it, vi } from 'vitest';
+import { getHeapStatistics } from 'node:v8';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ExpiringTable, releaseTime } from '../../../lib/cache/base/expiring-table.js';
 import { TaggedTable } from '../../../lib/cache/base/tagged-table.js';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
@@ -55,6 +56,40 @@ it('GwyhKeyvStore evicts beyond maxBytes, and a value that is too large still re
   await settle();
   for (const store of caches) expect(await store.hasMany([...'bc'])).toEqual([true, false]);
   expect(warnings).toEqual([expect.stringMatching(/"c" is not cached.*"maxBytes"/)]);
+});
+
+const MIB = 2 ** 20;
+
+function limitContainer(bytes) {
+  const spy = vi.spyOn(process, 'constrainedMemory').mockReturnValue(bytes);
+  onTestFinished(() => spy.mockRestore());
+}
+
+it.each([
+  [undefined, 10],
+  [Infinity, 20],
+])('in a container of 8 MiB, both caches with a maxBytes of %s keep %i values of 100 kB', async (maxBytes, kept) => {
+  limitContainer(8 * MIB);
+  const { a, instances, warnings } = await startPair({ maxBytes });
+  const store = new GwyhKeyvStore(instances[0].node, { maxBytes });
+  const keys = Array.from({ length: 20 }, (_, i) => `${i}`);
+  const value = 'x'.repeat(100_000);
+  for (const key of keys) await Promise.all([a.wrap(key, () => value), store.set(key, value)]);
+  expect([a.stats().entries, (await store.hasMany(keys)).filter(Boolean).length, warnings]).toEqual([kept, kept, []]);
+});
+
+it.each([0, 2 ** 64])("with a container's limit of %d, a value may take an eighth of the heap's", async limit => {
+  limitContainer(limit);
+  const { a } = await startPair({ sizeOf: bytes => bytes });
+  const eighth = Math.floor(getHeapStatistics().heap_size_limit / 8);
+  for (const bytes of [eighth, eighth + 1]) await a.wrap(`${bytes}`, () => bytes);
+  expect([a.has(`${eighth}`), a.has(`${eighth + 1}`)]).toEqual([true, false]);
+});
+
+it('a shared value that refuses inspection is cached', async () => {
+  const { a } = await startPair({ copy: false });
+  await a.wrap('k', () => ({ client: new Proxy(new (class {})(), { ownKeys: () => JSON.parse('{') }) }));
+  expect(a.has('k')).toBe(true);
 });
 
 const endless = (collection, item) =>

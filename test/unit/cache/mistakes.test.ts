@@ -1,5 +1,3 @@
-import { syncBuiltinESMExports } from 'node:module';
-import v8 from 'node:v8';
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
@@ -177,95 +175,6 @@ describe('an inherited cached method', () => {
     const users = apps[0].get(Users);
     const proxy = new Proxy(users, { get: (target, name) => (name === 'constructor' ? () => {} : target[name]) });
     for (const each of [users, proxy, Object.create(users), apps[1].get(Orders)]) await each.find(1);
-    expect(warnings).toEqual([]);
-  });
-});
-
-const longText = () => 'x'.repeat(100_000);
-
-/** A quarter of this heap holds about 100 long texts. */
-function fakeHeap(used, external = 0) {
-  const spy = vi
-    .spyOn(v8, 'getHeapStatistics')
-    .mockReturnValue({ used_heap_size: used, external_memory: external, heap_size_limit: 4e7 });
-  syncBuiltinESMExports();
-  onTestFinished(() => {
-    spy.mockRestore();
-    syncBuiltinESMExports();
-  });
-  return spy;
-}
-
-describe('entries without maxBytes', () => {
-  const CODE = 'GWYH_CACHE_MEMORY_HIGH';
-  const shared = { schema: Array.from({ length: 100 }, longText) };
-
-  it.each([
-    ['GwyhCache', startPair],
-    ['GwyhKeyvStore', startStores],
-  ])('of %s draw one warning when they take a quarter of the heap', async (_name, start) => {
-    const { a, warnings } = await start();
-    fakeHeap(1e7);
-    for (let i = 0; i < 96; i++) await a.wrap(`${i}`, longText);
-    expect(warnings).toEqual([]);
-    for (let i = 96; i < 200; i++) await a.wrap(`${i}`, longText);
-    expect(warnings).toEqual([warning(CODE, '112 entries.*"maxBytes"')]);
-  });
-
-  it('draw the warning if they are Buffers', async () => {
-    const { a, warnings } = await startPair();
-    fakeHeap(0, 2e7);
-    for (let i = 0; i < 200; i++) await a.wrap(`${i}`, () => Buffer.alloc(100_000));
-    expect(warnings).toEqual([warning(CODE)]);
-  });
-
-  it.each([
-    [2e7, [warning(CODE, "container's memory limit is 19 MiB")]],
-    [0, []],
-    [2 ** 64, []],
-  ])("heed a container's limit of %d bytes", async (limit, expected) => {
-    const { a, warnings } = await startPair({ maxEntries: 90 });
-    fakeHeap(1e7);
-    const spy = vi.spyOn(process, 'constrainedMemory').mockReturnValue(limit);
-    onTestFinished(() => spy.mockRestore());
-    for (let i = 0; i < 300; i++) await a.wrap(`${i}`, longText);
-    expect(warnings).toEqual(expected);
-  });
-
-  it('draw the warning if large values replace small ones in a full cache', async () => {
-    const { a, warnings } = await startPair({ maxEntries: 200 });
-    fakeHeap(2e7);
-    for (let i = 0; i < 700; i++) await a.wrap(`${i}`, i < 400 ? () => i : longText);
-    expect(warnings).toEqual([warning(CODE)]);
-  });
-
-  it.each([
-    ['small', 0, () => ({ price: 4 })],
-    ['large, but below the limit', 1, longText],
-  ])("that are %s cost %i reads of the heap's statistics", async (_size, reads, load) => {
-    const { a } = await startPair({ maxEntries: 90 });
-    const spy = fakeHeap(2e7);
-    for (let i = 0; i < 1_000; i++) await a.wrap(`${i}`, load);
-    expect(spy).toHaveBeenCalledTimes(reads);
-  });
-
-  it('are not read again and again if that is expensive', async () => {
-    const { a } = await startPair({ maxEntries: 20, copy: false });
-    const ownKeys = vi.fn<() => string[]>(() => []);
-    const value = { rows: Array.from({ length: 1_000 }, () => ({})), probe: new Proxy({}, { ownKeys }) };
-    for (let i = 0; i < 200; i++) await a.wrap(`${i}`, () => value);
-    expect(ownKeys).toHaveBeenCalledTimes(1);
-  });
-
-  it.each([
-    ['maxBytes is set', { maxBytes: '1GiB' }, 2e7, longText],
-    ['maxEntries keeps them small', { maxEntries: 50 }, 2e7, longText],
-    ['they share a large object', { copy: false }, 2e7, () => ({ shared })],
-    ['they share a string', {}, 1e7 - 1, longText],
-  ])('draw no warning if %s', async (_name, options, used, load) => {
-    const { a, warnings } = await startPair(options);
-    fakeHeap(used);
-    for (let i = 0; i < 200; i++) await a.wrap(`${i}`, load);
     expect(warnings).toEqual([]);
   });
 });

@@ -52,17 +52,13 @@ describe('a home', () => {
     expect(client.flushIfThawed).toHaveBeenCalledTimes(4);
   });
 
-  it.each([
-    [undefined, false],
-    [1_000, true],
-  ])('with a maxBytes of %s holds a value under its own tags and times', (maxBytes, isSized) => {
-    entries.settings.maxBytes = maxBytes;
+  it('holds a value under its own tags and times', () => {
     clock.advance(30);
     const at = clock.now();
     offer(ask('a')[0].lease);
     const [entry] = entries.table.values();
     const deadlines = { freshUntil: at + 5_900, trustedUntil: at + 800, recheckAt: at + 5_700 };
-    expect([entry, entry.bytes > 1]).toMatchObject([{ tags: [keyTag('/k'), 'tag'], ...deadlines }, isSized]);
+    expect([entry, entry.bytes > 1]).toMatchObject([{ tags: [keyTag('/k'), 'tag'], ...deadlines }, true]);
   });
 
   it.each([

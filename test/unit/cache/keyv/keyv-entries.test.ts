@@ -18,6 +18,7 @@ function start(settings) {
   const defaults = {
     maxEntries: 99,
     maxLoadMs: 5_000,
+    maxBytes: Infinity,
     sharedStoreLagMs: 1_000,
     partitionTtlMs: Infinity,
     crashTtlMs: 1_000,
