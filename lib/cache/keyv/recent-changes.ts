@@ -41,11 +41,7 @@ interface History {
 export class RecentChanges {
   private readonly histories: ChangeLog<History>;
 
-  /** @param lagMs how long the shared store may take to apply a change. 0 turns all doubts off. */
-  constructor(
-    maxKeys: number,
-    private readonly lagMs: number,
-  ) {
+  constructor(maxKeys: number) {
     this.histories = new ChangeLog(maxKeys, ({ latest }) => (latest?.from === undefined ? -Infinity : latest.at));
   }
 
@@ -79,17 +75,19 @@ export class RecentChanges {
     return history.disagreements;
   }
 
-  /** When a fill must be read again because it may predate a change, or Infinity. */
-  recheckAt(id: string, digest: string, missedAt: number, now: number): number {
-    if (this.lagMs === 0) return Infinity;
+  /**
+   * When a fill must be read again because it may predate a change, or Infinity.
+   * @param lagMs how long the shared store may take to apply a change.
+   */
+  recheckAt(id: string, digest: string, missedAt: number, now: number, lagMs: number): number {
     const history = this.histories.peek(id);
     const change = digest === history?.latest?.spared ? history.previous : history?.latest;
     const changedAt = Math.max(change?.at ?? -Infinity, this.histories.clearedAt);
     const age = now - changedAt;
-    if (age >= DOUBT_MS + this.lagMs) return Infinity;
-    const isEarly = this.histories.lagEndsAt(missedAt, change?.foreignAt ?? -Infinity, this.lagMs) !== undefined;
+    if (age >= DOUBT_MS + lagMs) return Infinity;
+    const isEarly = this.histories.lagEndsAt(missedAt, change?.foreignAt ?? -Infinity, lagMs) !== undefined;
     const isBack = history !== undefined && now - history.droppedAt < DOUBT_MS && history.dropped.includes(digest);
-    return isEarly || isBack ? changedAt + Math.max(this.lagMs, age * BACKOFF) : Infinity;
+    return isEarly || isBack ? changedAt + Math.max(lagMs, age * BACKOFF) : Infinity;
   }
 
   /** The ids that were last set by a member outside `except`. That member may have evicted them since. */

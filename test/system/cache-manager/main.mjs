@@ -43,6 +43,10 @@ async function check({ CacheModule, CACHE_MANAGER }) {
       assert.deepEqual(held, [null, null, 'old', 'old']);
     }
     await caches[3].del('list');
+    // No shared store stands behind this one, so a value that is loaded right after a change stays.
+    await caches[1].wrap('list', async () => 'new');
+    await cluster.network.run(5_000);
+    assert.equal(await caches[1].get('list'), 'new');
     assert.deepEqual(warnings, []);
   } finally {
     await cluster.close();

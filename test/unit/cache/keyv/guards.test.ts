@@ -45,7 +45,7 @@ describe('open fills, whose loads take up to a second,', () => {
 
 describe('with a shared store that lags by a second,', () => {
   let changes;
-  beforeEach(() => (changes = new RecentChanges(2, 1_000)));
+  beforeEach(() => (changes = new RecentChanges(2)));
   const change = (spared, from = 'a', now = 0, id = 'k') => changes.recordChange(id, spared, from ?? undefined, now);
   const drop = (...digests) => digests.forEach(digest => changes.recordDrop('k', digest, 0));
 
@@ -77,10 +77,9 @@ describe('with a shared store that lags by a second,', () => {
       Infinity,
       () => [drop('v'), change(undefined, 'a', 15_000), changes.recordDrop('k', 'a', 15_000)],
     ],
-    ['the lag is 0', 0, 100, Infinity, () => [(changes = new RecentChanges(2, 0)), change(), drop('v')]],
   ])('if %s, a fill from %i to %i ms is rechecked at %d', (_, missedAt, now, expected, act) => {
     act();
-    expect(changes.recheckAt('k', 'v', missedAt, now)).toBe(expected);
+    expect(changes.recheckAt('k', 'v', missedAt, now, 1_000)).toBe(expected);
   });
 
   it('fills in a row that contradict another instance are counted until one agrees, or the key is deleted', () => {
@@ -91,7 +90,7 @@ describe('with a shared store that lags by a second,', () => {
   });
 
   it('the keys that other members have set are listed until a clear', () => {
-    changes = new RecentChanges(10, 1_000);
+    changes = new RecentChanges(10);
     [
       ['v', 'a'],
       ['v', 'b'],
