@@ -20,5 +20,5 @@ export const config = {
     middleware: [{ route: '/', beforeListen: true, handler: (_request, _response, next) => cacheStrategy.run(next) }],
   },
   systemOptions: { cacheStrategy },
-  plugins: [GwyhModule.forRoot(), GwyhCacheModule.forRoot({ commitLagMs: '16s' })],
+  plugins: [GwyhModule.forRoot(), GwyhCacheModule.forRoot()],
 };

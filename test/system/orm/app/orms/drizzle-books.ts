@@ -21,10 +21,8 @@ const schema = { authors, books, bookRelations };
 type Database = NodePgDatabase<typeof schema>;
 
 const cacheModule = GwyhCacheModule.forRoot({
-  transactions: ['DRIZZLE'],
   distribute: true,
   verify: 0.01,
-  partitionTtlMs: '10s',
 });
 
 @Injectable()

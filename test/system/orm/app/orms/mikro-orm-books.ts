@@ -1,5 +1,5 @@
 import { MikroOrmModule } from '@mikro-orm/nestjs';
-import { EntityManager, EntitySchema, MikroORM, PostgreSqlDriver, wrap } from '@mikro-orm/postgresql';
+import { EntityManager, EntitySchema, PostgreSqlDriver, wrap } from '@mikro-orm/postgresql';
 import { Injectable } from '@nestjs/common';
 import { GwyhModule } from 'nestjs-gwyh';
 import { GwyhCached, GwyhCacheModule, GwyhInvalidates } from 'nestjs-gwyh/cache';
@@ -41,10 +41,8 @@ const entities = [
 ];
 
 const cacheModule = GwyhCacheModule.forRoot({
-  transactions: [MikroORM],
   distribute: true,
   verify: 0.01,
-  partitionTtlMs: '10s',
 });
 
 @Injectable()

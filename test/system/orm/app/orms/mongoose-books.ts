@@ -24,11 +24,9 @@ const schema = new Schema<Book>({
 });
 
 const cacheModule = GwyhCacheModule.forRoot({
-  transactions: [getConnectionToken()],
   distribute: true,
   classes: [Types.ObjectId, Types.Decimal128],
   verify: 0.01,
-  partitionTtlMs: '10s',
 });
 
 @Injectable()

@@ -21,10 +21,8 @@ class Book extends Model {
 }
 
 const cacheModule = GwyhCacheModule.forRoot({
-  transactions: [Sequelize],
   distribute: true,
   verify: 0.01,
-  partitionTtlMs: '10s',
 });
 
 @Injectable()

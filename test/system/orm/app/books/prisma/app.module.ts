@@ -9,11 +9,9 @@ import { PrismaService } from './prisma.service';
   imports: [
     GwyhModule.forRoot({ service: 'books' }),
     GwyhCacheModule.forRoot({
-      transactions: [PrismaService],
       distribute: true,
       classes: [Prisma.Decimal],
       verify: 0.01,
-      partitionTtlMs: '10s',
     }),
   ],
   providers: [PrismaService, BooksService],

@@ -2,7 +2,6 @@ import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { GwyhModule } from 'nestjs-gwyh';
 import { GwyhCacheModule } from 'nestjs-gwyh/cache';
-import { DataSource } from 'typeorm';
 import { BooksService } from './books.service';
 import { Author, Book, Chapter } from './entities';
 
@@ -12,11 +11,9 @@ import { Author, Book, Chapter } from './entities';
     TypeOrmModule.forFeature([Author, Book, Chapter]),
     GwyhModule.forRoot({ service: 'books' }),
     GwyhCacheModule.forRoot({
-      transactions: [DataSource],
       distribute: true,
       classes: [Author, Book, Chapter],
       verify: 0.01,
-      partitionTtlMs: '10s',
     }),
   ],
   providers: [BooksService],
