@@ -48,7 +48,9 @@ export async function checkInvalidation(cluster, writer, readers, { kind, confir
 
 /** Each version drops what another invalidates. */
 export async function cache(cluster) {
-  const nodes = await cluster.add(...VERSIONS.map(version => ({ version })));
+  // Otherwise every entry that is loaded after a clear() would expire for a recheck.
+  const cacheOptions = { commitLagMs: 0 };
+  const nodes = await cluster.add(...VERSIONS.map(version => ({ version, cacheOptions })));
   for (const writer of nodes) {
     for (const invalidation of INVALIDATIONS)
       await checkInvalidation(cluster, writer, cluster.others(writer), invalidation);
