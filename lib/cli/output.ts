@@ -1,5 +1,6 @@
 import { createWriteStream } from 'node:fs';
 import type { Writable } from 'node:stream';
+import { escapeControls } from '../runtime/internal.js';
 
 /**
  * Outside Windows, Node.js writes to a terminal synchronously. A slow or paused one would stall the node, which the
@@ -14,14 +15,6 @@ const terminal =
 export const [stdout, stderr] = [process.stdout, process.stderr].map(
   (stream): Writable => (stream.isTTY && terminal) || stream,
 );
-
-/** Control characters, line separators and the characters that reorder text. */
-const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
-
-/** Uses JSON's escapes, so that a line of JSON keeps its value. */
-export function escapeControls(text: string): string {
-  return text.replace(UNSAFE, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
-}
 
 export function print(line: string): void {
   stdout.write(`${escapeControls(line)}\n`);

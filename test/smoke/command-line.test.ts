@@ -321,6 +321,21 @@ describe('cache', () => {
     expect(tableWith('PREFIX', stdout)).toMatchObject([{ SERVICE: 'shop', PREFIX: 'price', MATCHED: '2', WRONG: '1' }]);
   });
 
+  it('find prints beside each key the form that the logs show', async () => {
+    const { run, shops } = await startShop();
+    const [{ cache }] = shops;
+    const formOf = async key => {
+      const error = await shops[1].cache
+        .wrap(key, () => new Promise(() => {}), { loadTimeoutMs: 1 })
+        .catch(each => each);
+      return /"(.*?)"/.exec(error.message)[1];
+    };
+    await cache.wrap('cart:alice', () => cache.wrap('user:alice', () => 1));
+    const { stdout } = await run('cache find cart:alice');
+    expect(stdout.at(-1)).toContain(`"cart:alice" (logged as ${await formOf('cart:alice')}) on 1 of 2`);
+    expect(stdout.at(-2)).toContain(`"user:alice" (logged as ${await formOf('user:alice')})`);
+  });
+
   it('find lists the holders of a key or tag, and points to other namespaces', async () => {
     const { run, shops } = await startShop();
     await shops[0].cache.wrap('cart:1', () => readPrice(shops[0].cache));

@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { cacheInternalsOf, type Log, LogThrottle } from '../../runtime/internal.js';
+import { cacheInternalsOf, type Log, logOf, LogThrottle } from '../../runtime/internal.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 const CAUSES = {
@@ -61,7 +61,7 @@ export class FlushLog {
     const dropped = `${entries} cache ${entries === 1 ? 'entry' : 'entries'}`;
     const message = `${CACHE_TYPES[this.topic]} flushed ${dropped} (reason: ${reason}, count: ${this.counts[reason]}). ${CAUSES[reason]}`;
     // A join is part of every deploy.
-    if (reason === 'join') this.node.logger.log(message);
+    if (reason === 'join') logOf(this.node).log(message);
     else settings.logger.warn('GWYH_CACHE_FLUSHED', message);
   }
 

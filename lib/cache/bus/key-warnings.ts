@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { LogThrottle, type WarningCode } from '../../runtime/internal.js';
+import { LogThrottle, maskKey, type WarningCode } from '../../runtime/internal.js';
 import { parseId } from '../base/cache-name.js';
 import type { CommonSettings } from '../base/cache-options.js';
 import { quoteKey, type CacheTopic } from '../base/invalidation.js';
@@ -44,7 +44,7 @@ export class KeyWarnings {
     const kind = `${code} ${reason}`;
     if (!this.throttles.has(kind)) this.throttles.set(kind, new LogThrottle(this.clock, intervalMs, MAX_PREFIXES));
     if (!this.throttles.get(kind)!.admit(prefixOf(key ?? name, namespace))) return;
-    const place = namespace.length === 0 ? '' : ` in the namespace ${quoteKey(namespace.join(' > '))}`;
+    const place = namespace.length === 0 ? '' : ` in the namespace "${namespace.map(maskKey).join(' > ')}"`;
     this.settings.logger.warn(code, `The value of the cache key ${quoteKey(key ?? name)}${place} ${predicate}`);
   }
 }

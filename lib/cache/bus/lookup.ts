@@ -1,4 +1,5 @@
 import type { CacheStatus } from '../../runtime/index.js';
+import { maskKey } from '../../runtime/internal.js';
 import { type CacheName, parseId, targetsOf } from '../base/cache-name.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 import type { EntryFacts, Subscriber } from './subscriber.js';
@@ -31,6 +32,8 @@ export interface Lookup {
   readonly entries: readonly FoundEntry[];
   /** Some namespaces that have the same name, for an operator who has named the wrong one. */
   readonly otherNamespaces: readonly (readonly string[])[];
+  /** The names above that this node's logs and spans show in another form, each with that form. Release 0.15.0 has none. */
+  readonly masked?: Readonly<Record<string, string>>;
 }
 
 export function lookUp(caches: readonly Subscriber[], wanted: CacheName, now: number): Lookup {
@@ -48,7 +51,10 @@ export function lookUp(caches: readonly Subscriber[], wanted: CacheName, now: nu
       if (entries.length < MAX_ENTRIES) entries.push(describe(topic, facts, now));
     }
   }
-  return { count, entries, otherNamespaces: findOtherNamespaces(caches, wanted) };
+  const names = [wanted.name, ...entries.flatMap(({ tags, keysRead }) => [...tags, ...keysRead])];
+  const masked = names.map(name => [name, maskKey(name)]).filter(([name, form]) => name !== form);
+  const otherNamespaces = findOtherNamespaces(caches, wanted);
+  return { count, entries, otherNamespaces, ...(masked.length > 0 && { masked: Object.fromEntries(masked) }) };
 }
 
 function describe(topic: CacheTopic, { since, expiresInMs, ...ids }: EntryFacts, now: number): FoundEntry {

@@ -73,7 +73,12 @@ export class CheckLog {
 }
 
 export function maskedPrefixOf({ id, key }: CheckedKey): string {
-  return prefixOf(maskKey(key), parseId('cache', id).namespace.map(maskKey));
+  return prefixOf(shownPartOf(key), parseId('cache', id).namespace.map(shownPartOf));
+}
+
+/** Without the hash, which differs for each key. */
+function shownPartOf(name: string): string {
+  return maskKey(name).replace(/…:|…\w+$/g, '');
 }
 
 function explain(difference: Difference, remedy: string): string {

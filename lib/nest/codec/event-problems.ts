@@ -1,4 +1,4 @@
-import { describeValue } from '../../runtime/internal.js';
+import { maskProperty } from '../../runtime/internal.js';
 
 /**
  * Thrown by the writer for a value that cannot be sent. Containers add themselves while the stack unwinds, so the path
@@ -42,6 +42,6 @@ export function within(error: unknown, container: object | undefined, accessor: 
 }
 
 export function propertyAccessor(key: string): string {
-  if (key.length > MAX_PATH_LENGTH) return `[${describeValue(key)}]`;
-  return /^[a-z_$][\w$]*$/i.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+  const name = maskProperty(key);
+  return /^[a-z_$][\w$]*$/i.test(name) ? `.${name}` : `[${JSON.stringify(name)}]`;
 }

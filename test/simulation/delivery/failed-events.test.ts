@@ -203,32 +203,30 @@ it('the statistics follow each pattern and group until its events are given up',
   const read = () => shop.node.statistics().deliveries.toSorted((a, b) => nameOf(a).localeCompare(nameOf(b)));
   await cluster.pass(2_000);
   expect(read()).toMatchObject([
+    { pattern: 'pay.*', queue: 'failing', retrying: 1 },
+    { pattern: 'pay.*', service: 'ledger', addressed: 1, waiting: 1, oldestMs: expect.closeTo(2_000) },
     { pattern: 'pay.card', queue: 'failing', waiting: 0, oldestMs: 0, retrying: 3 },
     { pattern: 'pay.card', queue: 'hung', waiting: 2, oldestMs: expect.closeTo(2_000), retrying: 0 },
-    { pattern: 'pay.cash', queue: 'failing', retrying: 1 },
-    { pattern: 'pay.cash', service: 'ledger', addressed: 1, waiting: 1, oldestMs: expect.closeTo(2_000) },
   ]);
   await cluster.pass(15_000, 250);
   expect(read().map(({ waiting, retrying, givenUp }) => [waiting, retrying, givenUp])).toEqual([
-    [0, 0, { failed: 3 }],
-    [2, 0, {}],
     [0, 0, { failed: 1 }],
     [0, 0, { noMember: 1 }],
+    [0, 0, { failed: 3 }],
+    [2, 0, {}],
   ]);
   expect(shop.node.statistics().patterns).toMatchObject([
     { pattern: 'pay.card', count: 3, broadcasts: 3, errors: 3, backlog: 2 },
-    { pattern: 'pay.cash', count: 2, broadcasts: 1, errors: 2, backlog: 0 },
+    { pattern: 'pay.*', count: 2, broadcasts: 1, errors: 2, backlog: 0 },
     { pattern: 'pya', count: 1, unhandled: 1, errors: 0 },
   ]);
 });
 
-it('patterns with ids are summed for their group, in a status of bounded size', async () => {
+it('patterns with ids are summed under the pattern of their handler', async () => {
   const { cluster, shop } = await start([{ ...QUEUE, concurrency: 1 }, never, 'pay.*']);
   for (let i = 0; i <= 600; i++) shop.client.emit(`pay.${i}`, {});
   await cluster.pass(1_000);
-  const { deliveries } = shop.node.statistics();
-  expect(deliveries).toHaveLength(401);
-  expect(deliveries.at(-1)).toMatchObject({ pattern: '(other)', queue: 'billing', waiting: 200 });
+  expect(shop.node.statistics().deliveries).toMatchObject([{ pattern: 'pay.*', queue: 'billing', waiting: 600 }]);
 });
 
 function nameOf({ pattern, queue, service }) {

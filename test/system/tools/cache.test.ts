@@ -17,7 +17,7 @@ it('an operator finds a key, drops it and watches that, and the key stays text',
   const [stats, found] = await Promise.all([cli('stats'), cli('find', KEY), watch.prints(/Watching/)]);
   expect(stats.stdout.match(/GwyhCache +current +2 +33\.3% +2 +0 +-\n/g)).toHaveLength(2);
   expect(found.stdout).toMatch(
-    /GwyhCache +\d+s +\d+[sm] +"of price\\u001b\[2J\\u009b" +-\nFound .* on 2 of 2 instances/,
+    /GwyhCache +\d+s +\d+[sm] +"of price\\u001b\[2J\\u009b" \(logged as …\w{6}\) +-\nFound .* on 2 of 2 instances/,
   );
   expect(found.stderr).toContain('with --namespace "eu"');
 

@@ -200,7 +200,7 @@ describe('misses of keys that another instance has set', () => {
   it('draw one warning, without the secret, if ten are not filled within 20 s', async () => {
     const stores = await setOnA();
     await missAll(stores);
-    expect(stores.warnings).toEqual([warning(CODE, '"revoked:9:')]);
+    expect(stores.warnings).toEqual([warning(CODE, '"revoked:…')]);
     await missAll(stores);
     expect(stores.warnings).toEqual([expect.not.stringContaining(TOKEN)]);
   });

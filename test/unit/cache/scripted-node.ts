@@ -15,6 +15,7 @@ export function scriptNode(fields = {}) {
   const handlers = {};
   const logger = { log: line => logs.push(line), warn: (code, line) => warnings.push(`${code} ${line}`) };
   const internals = {
+    logger,
     diagnostics: { publish: message => published.push(message) },
     joinState: { isAlone: false, onChange: on('join'), expectJoin() {} },
     onLeave: on('leave'),

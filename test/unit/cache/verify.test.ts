@@ -294,7 +294,7 @@ it.each([
   ['at ".bytes"', { bytes: Buffer.from('a') }, { bytes: Buffer.from('b') }],
   ['at ".roles"', { roles: new Set(['secret']) }, { roles: new Set(['other']) }],
   ['at ".size"', mapOf({}), mapOf({ a: 1 })],
-  ['at ".x9Kq…', mapOf({ [TOKEN]: 1 }), mapOf({ [TOKEN]: 2 })],
+  ['at ".…', mapOf({ [TOKEN]: 1 }), mapOf({ [TOKEN]: 2 })],
   ['at ".a\\nb"', { 'a\nb': 1 }, { 'a\nb': 2 }],
   ['at "[1]"', [1, 1, 2], [1, 2, 2]],
   ['at ".total"', { rows: [1, 2], total: 1 }, { rows: [2, 1], total: 2 }],

@@ -31,7 +31,7 @@ it('an error without a message of its own, and a reply that is no error, are sho
 it('a table aligns its columns by their escaped text', () => {
   const { out } = capturePrinted();
   printTable(['A', 'LONG'], [['\n', 'b']]);
-  expect(out).toEqual(['A       LONG', '\\u000a  b']);
+  expect(out).toEqual(['A   LONG', '\\n  b']);
 });
 
 it('a single instance and one without a service are named as such', () => {

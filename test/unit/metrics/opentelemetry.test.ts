@@ -164,7 +164,7 @@ it('masks a token in the key of an event or a load', async () => {
   await new GwyhCache(client.unwrap()).wrap(key, () => 1);
   const spans = await spansOf('INTERNAL', 'PRODUCER', 'CONSUMER');
   const keys = spans.map(({ attributes }) => attributes['messaging.gwyh.key'] ?? attributes['gwyh.cache.key']);
-  expect(keys).toEqual(Array(3).fill(expect.stringMatching(/^session:7e1d…\w{6}$/)));
+  expect(keys).toEqual(Array(3).fill(expect.stringMatching(/^session:…\w{6}$/)));
 });
 
 it("a load has a span between its reader's and its query's, and a hit has none", async () => {

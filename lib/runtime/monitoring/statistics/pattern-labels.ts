@@ -1,17 +1,14 @@
 import { put } from '../../../engine/index.js';
 import { LookupCache } from '../../base/lookup-cache.js';
-import { maskTokens } from '../../base/mask-key.js';
+import { holdsId } from '../../base/mask-key.js';
 import { compilePattern } from '../../base/wildcards.js';
 import { OTHER_PATTERNS } from './statistics-types.js';
 
 const MAX_PATTERNS = 10_000;
 const MAX_WILDCARDS_PER_TOKEN = 100;
 
-/** No programmer writes a longer name. */
-const MAX_NAME_LENGTH = 200;
-
-/** An address, or a digit other than one at the end of a word, as in `v2`. */
-const ID = /@|(?<![a-z])\d|\d[a-z\d]/i;
+/** Longer names are not worth their memory. */
+const MAX_CACHED_LENGTH = 200;
 
 interface Wildcard {
   readonly pattern: string;
@@ -42,7 +39,7 @@ export class PatternLabels {
 
   labelOf(name: string): string {
     if (this.patterns.has(name)) return name;
-    if (name.length > MAX_NAME_LENGTH) return this.findWildcard(name) ?? OTHER_PATTERNS;
+    if (name.length > MAX_CACHED_LENGTH) return this.findWildcard(name) ?? OTHER_PATTERNS;
     return this.labels.get(name) ?? this.labels.offer(name, this.findWildcard(name) ?? labelOfUnhandled(name));
   }
 
@@ -54,7 +51,7 @@ export class PatternLabels {
 
 /** A name of plain words is kept, so that a typo or a missing service can be found. */
 function labelOfUnhandled(name: string): string {
-  return ID.test(name) || maskTokens(name) !== name ? OTHER_PATTERNS : name;
+  return holdsId(name) ? OTHER_PATTERNS : name;
 }
 
 function firstTokenOf(name: string): string {

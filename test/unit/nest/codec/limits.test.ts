@@ -64,7 +64,7 @@ it.each([
   ],
   [new Set([1, 2, Symbol()]), 'data.values()[2] is a symbol'],
   [{ 'a b': Symbol() }, 'data["a b"] is a symbol'],
-  [{ ['a'.repeat(150)]: { ['b'.repeat(150)]: Symbol() } }, `.${'b'.repeat(44)}... is a symbol`],
+  [{ ['a_'.repeat(75)]: { ['b_'.repeat(75)]: Symbol() } }, `.${'b_'.repeat(22)}... is a symbol`],
   [
     {
       save() {},

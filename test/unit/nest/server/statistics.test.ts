@@ -176,5 +176,5 @@ it('names a busy key in the warning of a listener outside queue groups', async (
   });
   for (let n = 0; n < 8; n++) client.emit('mail', new GwyhRecordBuilder(n).setKey('c-7\n').build());
   await network.run(9_000);
-  expect(warnings[0]).toContain('waiting for an earlier event of the key "c-7\\n"');
+  expect(warnings[0]).toMatch(/waiting for an earlier event of the key "c-…\w{6}"/);
 });

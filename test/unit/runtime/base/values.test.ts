@@ -51,7 +51,7 @@ it('a text is measured in bytes of UTF-8', () => {
 });
 
 describe('a key in a log', () => {
-  it.each(['products/findById/12345', 'products/list/a1b2c3', 'products/list/A1B2C3', 'products/list/aXbYcZ'])(
+  it.each(['prices', 'price:7', 'customer-7', 'k1', '7', 'book:undefined', 'book:[object Object]'])(
     '%s is kept',
     key => {
       expect(maskKey(key)).toBe(key);
@@ -59,15 +59,21 @@ describe('a key in a log', () => {
   );
 
   it.each([
-    ['session/0a1b2c3d4e5f', 'session/0a1b'],
-    ['products/list/a1B2c3', 'products/lis'],
-  ])('%s keeps the start of what may be a token', (key, start) => {
-    expect(maskKey(key)).toMatch(new RegExp(`^${start}…[\\da-f]{6}$`));
-    expect(maskKey(`${key.slice(0, -1)}9`)).not.toBe(maskKey(key));
-  });
-
-  it('has at most 256 characters', () => {
-    expect(maskKey('a b '.repeat(100))).toHaveLength(256);
+    ['email:alice@example.com', 'email:'],
+    ['code:4938', 'code:'],
+    ['48151:cart:1', '…:cart:'],
+    ['user-alice', 'user-'],
+    ['findById:alice:7', 'findById:'],
+    ['/users?email=alice@example.com', '/users?'],
+    ['alice.miller@example.com', ''],
+    ['Alice Miller', ''],
+    ['alice1985', ''],
+    ['xKqTbWzP-alice', ''],
+    ['+15555550123', ''],
+    [`text:${'a b '.repeat(10_000)}`, 'text:'],
+  ])('keeps only its first word (%#)', (key, start) => {
+    expect(maskKey(key).replace(/…[\da-f]{6}$/, '…')).toBe(`${start}…`);
+    expect(maskKey(`${key}9`)).not.toBe(maskKey(key));
   });
 });
 

@@ -110,7 +110,7 @@ it('names the key whose events have waited longest in total, and counts none of 
 
 it('masks a token in the busiest key', () => {
   const [{ busiestKey }] = new Meters(performance).deliveries.read(blocked(1, `cart:${'7e1d'.repeat(8)}`, 1));
-  expect(busiestKey.key).toMatch(/^cart:7e1d…\w{6}$/);
+  expect(busiestKey.key).toMatch(/^cart:…\w{6}$/);
 });
 
 it('names a key for the 32 deliveries with the most blocked events', () => {
