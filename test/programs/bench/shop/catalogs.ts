@@ -1,7 +1,6 @@
 /** All that differs between the contenders. Each imports only its own libraries. */
 import type { INestApplication, ModuleMetadata, Provider } from '@nestjs/common';
 import type { Cache } from 'cache-manager';
-import type { PoolClient } from 'pg';
 import type { Database, DatabaseAddress, Offer } from './database.js';
 import { type Contender, PRODUCTS, REPLICAS, TTL_MS } from './workload.js';
 
@@ -88,17 +87,6 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
       return database.raisePrice(product);
     }
   }
-  /** The cache sees the commit that follows this invalidation, and so needs no recheck. */
-  class FollowedCatalog extends DecoratedCatalog {
-    override raisePrice(product: number): Promise<number> {
-      return database.transaction(client => this.raisePriceOn(client, product));
-    }
-
-    @GwyhInvalidates({ keys: (_client: PoolClient, product: number) => [keyOf(product)] })
-    raisePriceOn(client: PoolClient, product: number): Promise<number> {
-      return database.raisePriceOn(client, product);
-    }
-  }
   const keys = [`hex:${'0123456789abcdef'.repeat(4)}`];
   return {
     imports: [
@@ -109,11 +97,11 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
       }),
       GwyhCacheModule.forRoot({
         ttlMs: TTL_MS,
-        transactions: contender === 'gwyh' || contender === 'distributeOnly' ? [] : [database],
-        distribute: ['distributeOnly', 'distribute', 'followed'].includes(contender),
+        commitLagMs: contender === 'gwyh' || contender === 'distributeOnly' ? 0 : undefined,
+        distribute: contender === 'distributeOnly' || contender === 'distribute',
       }),
     ],
-    catalog: { provide: Catalog, useClass: contender === 'followed' ? FollowedCatalog : DecoratedCatalog },
+    catalog: { provide: Catalog, useClass: DecoratedCatalog },
     isConnected: app => app.get(GwyhNode).isReady && app.get(GwyhNode).members().length === REPLICAS - 1,
   };
 };
@@ -126,5 +114,4 @@ export const CATALOGS: Record<Contender, Create> = {
   transactions: gwyh,
   distributeOnly: gwyh,
   distribute: gwyh,
-  followed: gwyh,
 };

@@ -40,13 +40,12 @@ export class Database {
     return this.transaction(client => this.raisePriceOn(client, product));
   }
 
-  async raisePriceOn(client: PoolClient, product: number): Promise<number> {
+  private async raisePriceOn(client: PoolClient, product: number): Promise<number> {
     const sql = 'UPDATE offers SET cents = cents + 1 WHERE product = $1 AND id = 1 RETURNING cents';
     return (await client.query(sql, [product])).rows[0].cents;
   }
 
-  /** The method that the cache's option `transactions` follows. */
-  async transaction<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
+  private async transaction<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
     const client = await this.pool.connect();
     try {
       await client.query('BEGIN');

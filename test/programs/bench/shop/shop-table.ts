@@ -19,11 +19,10 @@ export const SHOP_TITLES: Record<Contender, string> = {
   none: 'No cache',
   redis: 'cache-manager on Redis',
   lru: 'lru-cache with pub/sub',
-  gwyh: 'gwyh',
-  transactions: 'gwyh with transactions',
-  distributeOnly: 'gwyh with distribute',
-  distribute: 'gwyh with transactions and distribute',
-  followed: 'gwyh with both, invalidating inside the transaction',
+  gwyh: 'gwyh without rechecks',
+  transactions: 'gwyh',
+  distributeOnly: 'gwyh with distribute, without rechecks',
+  distribute: 'gwyh with distribute',
 };
 
 export const SHOP_COLUMNS = ['CPU per request, µs', 'p50, ms', 'p99, ms', 'Loads per 1,000 requests', 'Stale reads'];
@@ -50,7 +49,7 @@ export function shopCells(runs: readonly ShopRun[]): string[][] {
       sumText(runs.map(run => run[contender]?.staleReads)),
     ]),
     ...compared.map(other => [
-      `gwyh / ${SHOP_TITLES[other]}`,
+      `${SHOP_TITLES.gwyh} / ${SHOP_TITLES[other]}`,
       ...FIGURES.map(figure => spreadText(ratiosOf(runs, other, figure))),
       '',
     ]),

@@ -5,9 +5,9 @@ import { SHOP_TITLES } from './shop-table.js';
 /** The limits are meant for Node.js 24. */
 export function judge({ runs }: ShopResult): Verdict[] {
   return [
-    ...medianAtMost('gwyh / lru-cache', 'CPU', ratiosOf(runs, 'lru', 'cpuUs'), 1.1),
-    ...medianAtMost('gwyh / cache-manager', 'CPU', ratiosOf(runs, 'redis', 'cpuUs'), 0.78),
-    ...medianAtMost('gwyh / cache-manager', 'p50', ratiosOf(runs, 'redis', 'p50Ms'), 0.7),
+    ...medianAtMost(`${SHOP_TITLES.gwyh} / lru-cache`, 'CPU', ratiosOf(runs, 'lru', 'cpuUs'), 1.1),
+    ...medianAtMost(`${SHOP_TITLES.gwyh} / cache-manager`, 'CPU', ratiosOf(runs, 'redis', 'cpuUs'), 0.78),
+    ...medianAtMost(`${SHOP_TITLES.gwyh} / cache-manager`, 'p50', ratiosOf(runs, 'redis', 'p50Ms'), 0.7),
     ...(['distributeOnly', 'distribute'] as const).flatMap(own => {
       const row = `${SHOP_TITLES[own]} / cache-manager`;
       return [
@@ -15,11 +15,5 @@ export function judge({ runs }: ShopResult): Verdict[] {
         ...medianAtMost(row, 'p50', ratiosOf(runs, 'redis', 'p50Ms', own), 1),
       ];
     }),
-    ...medianAtMost(
-      `${SHOP_TITLES.followed} / cache-manager`,
-      'loads',
-      ratiosOf(runs, 'redis', 'loadsPerThousand', 'followed'),
-      1.15,
-    ),
   ];
 }

@@ -58,13 +58,8 @@ describe('the shop benchmark', () => {
     ]);
   });
 
-  it("allows 1.15 times Redis's loads for an invalidation inside a followed transaction", () => {
-    const runs = [{ followed: { loadsPerThousand: 24 }, redis: { loadsPerThousand: 20 } }];
-    expect(judge({ runs })).toMatchObject([{ measured: 1.2, limit: 1.15, isMet: false }]);
-  });
-
   it('judges the median ratio to each contender that was measured', () => {
     const runs = [10, 12, 30].map(cpuUs => ({ gwyh: { cpuUs }, lru: { cpuUs: 10 } }));
-    expect(judge({ runs })).toMatchObject([{ row: 'gwyh / lru-cache', measured: 1.2, isMet: false }]);
+    expect(judge({ runs })).toMatchObject([{ row: 'gwyh without rechecks / lru-cache', measured: 1.2, isMet: false }]);
   });
 });

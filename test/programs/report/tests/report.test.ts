@@ -79,21 +79,23 @@ describe('the performance pages', () => {
       shop: [shopLine('v22.1.0', 900), shopLine('v24.1.0', 100, 400), shopLine('v24.2.0', 300)],
       invalidation: [read(`${RESULTS}/invalidation.jsonl`)],
     });
-    expect(page.match(/^\| (Node.js \d+, [^|]+|gwyh \/ lru-cache with pub\/sub \|[^|]+)\|/gm)).toEqual([
-      '| Node.js 24, 3 runs |',
-      '| gwyh / lru-cache with pub/sub | 1.5 (0.5 to 2) |',
-      '| Node.js 22, one run |',
-      '| gwyh / lru-cache with pub/sub | 4.5 |',
-    ]);
+    expect(page.match(/^\| (Node.js \d+, [^|]+|gwyh without rechecks \/ lru-cache with pub\/sub \|[^|]+)\|/gm)).toEqual(
+      [
+        '| Node.js 24, 3 runs |',
+        '| gwyh without rechecks / lru-cache with pub/sub | 1.5 (0.5 to 2) |',
+        '| Node.js 22, one run |',
+        '| gwyh without rechecks / lru-cache with pub/sub | 4.5 |',
+      ],
+    );
     expect(readme).toContain('writes, on Node.js 24:');
-    expect(readme).toContain('| gwyh with transactions | 3.0 | 0.60 | 60 |');
+    expect(readme).toContain('| gwyh | 3.0 | 0.60 | 60 |');
   });
 
   it("give the README's shop a row for each measured contender, with two significant digits", () => {
-    const runs = [{ followed: { p50Ms: 0.669, p99Ms: 3.53, cpuUs: 724, loadsPerThousand: 123 } }];
+    const runs = [{ distribute: { p50Ms: 0.669, p99Ms: 3.53, cpuUs: 724, loadsPerThousand: 123 } }];
     const shop = [JSON.stringify({ environment: { node: 'Node.js v24.1.0' }, versions: {}, runs })];
     expect(renderRuns({ shop }).readme).toContain(
-      '--- |\n| gwyh with both, invalidating inside the transaction | 0.67 | 3.5 | 0.72 | 120 |\n<!-- benchmarks:end -->',
+      '--- |\n| gwyh with distribute | 0.67 | 3.5 | 0.72 | 120 |\n<!-- benchmarks:end -->',
     );
   });
 
