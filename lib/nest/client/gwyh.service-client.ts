@@ -26,7 +26,10 @@ export interface GwyhServiceOptions {
    * has handled the event. It fails with a `GwyhDeliveryError` if they do not. Default: false.
    */
   confirm?: boolean;
-  /** Milliseconds to wait for an absent service, a confirmation or a first reply. Default: `requestTimeoutMs`. */
+  /**
+   * Milliseconds to wait for an absent service, a confirmation or a first reply. Default: `requestTimeoutMs`. Without
+   * `confirm` and `@OnGwyhUndelivered()`, an event waits up to 10 minutes for a service that has stopped.
+   */
   timeoutMs?: number;
 }
 

@@ -97,8 +97,10 @@ export class GwyhMessageTooLargeError extends GwyhError {
 export class GwyhQueueFullError extends GwyhError {
   override readonly name = 'GwyhQueueFullError';
 
-  constructor(operation: 'broadcast' | 'request' | 'message' = 'broadcast') {
-    const fix = operation === 'message' ? 'Check the receiver' : `Await each ${operation} before sending the next`;
+  constructor(
+    operation: 'broadcast' | 'request' | 'message' = 'broadcast',
+    fix = operation === 'message' ? 'Check the receiver' : `Await each ${operation} before sending the next`,
+  ) {
     super(`The send queue is full. ${fix}, lower the send rate, or raise "maxSendQueueBytes".`);
   }
 }

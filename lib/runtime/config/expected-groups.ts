@@ -13,7 +13,10 @@ import { isUnset, parseJsonArray, unquote } from './spelling.js';
 export interface GwyhExpectedGroup {
   /** The patterns that the group handles, as passed to `emit()`. In a string, `*` and `>` are wildcards. */
   patterns: readonly (string | number | object)[] | string;
-  /** How long an event waits for a member, 1 to 86,400,000 ms, or text such as `10m`. Default: `requestTimeoutMs`. */
+  /**
+   * How long an event waits for a member, 1 to 86,400,000 ms, or text such as `1h`. Default: 10 minutes, or
+   * `requestTimeoutMs` if the application has `@OnGwyhUndelivered()`.
+   */
   waitMs?: number | string | undefined;
   /**
    * The `service` of the group's members. Events for that service then wait for the group even while other handlers of

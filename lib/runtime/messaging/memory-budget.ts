@@ -22,6 +22,11 @@ export class MemoryBudget {
     return hasRoom(this.limit, this.bytes, account.bytes, bytes);
   }
 
+  /** Whether any accounts may add that much together. */
+  admitsAny(bytes: number): boolean {
+    return this.bytes + bytes <= this.limit;
+  }
+
   /** Negative to release. */
   charge(account: Account, bytes: number): void {
     this.bytes += bytes;

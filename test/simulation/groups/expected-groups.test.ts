@@ -38,8 +38,6 @@ const emitAll = (client, ids, pattern = 'job') => ids.forEach(id => client.emit(
 const keyed = (id, key) => new GwyhRecordBuilder(id).setKey(key).build();
 const padded = id => String(id).padEnd(8_192);
 const lossesOf = ({ undelivered }) => undelivered.map(({ data, group, reason }) => [data, group, reason]);
-const hintsOf = ({ warnings }) =>
-  warnings.filter(text => text.includes('"expectedGroups"') && !text.includes('did not run'));
 
 describe('an event for an expected group', () => {
   it.each([0, 100, 1_000, 4_900, 5_100, 20_000])(
@@ -74,7 +72,7 @@ describe('an event for an expected group', () => {
     expect(lossesOf(shop)).toEqual(numbers(3).map(id => [id, 'mail', 'noMember']));
     const worker = await startWorker(cluster);
     await cluster.pass(2_000);
-    expect([worker.runs, shop.node.metrics().groupEventsLost, hintsOf(shop)]).toEqual([[], 3, []]);
+    expect([worker.runs, shop.node.metrics().groupEventsLost]).toEqual([[], 3]);
   });
 
   it('waits after the workers have scaled to zero for more than ten minutes', async () => {
@@ -270,14 +268,13 @@ describe('with expectedGroups, an event for one service', () => {
 });
 
 describe('without expectedGroups, an emitter', () => {
-  it.each([1_000, 40_000])('warns once if groups start %i ms after its events in a new cluster', async delayMs => {
+  it('reports the events that it no longer has when a group starts in the first minute', async () => {
     const { cluster, shop } = await startWithGateway();
     emitAll(shop.client, numbers(5));
-    await skip(cluster, delayMs);
+    await skip(cluster, 40_000);
     await startWorker(cluster);
-    await startApp(cluster, 'audit', [on('job', { queue: 'audit' }, () => undefined)]);
     await cluster.pass(2_000);
-    expect(hintsOf(shop)).toEqual([expect.stringMatching(/Queue group "(mail|audit)" did not get .*"job"/)]);
+    expect(shop.warnings).toEqual([expect.stringMatching(/"mail": 5 events .* did not run: .*"expectedGroups"/)]);
   });
 
   it('is quiet if the group has missed nothing', async () => {
@@ -287,7 +284,7 @@ describe('without expectedGroups, an emitter', () => {
     await cluster.pass(1_000);
     await startWorker(cluster);
     await cluster.pass(2_000);
-    expect(hintsOf(shop)).toEqual([]);
+    expect(shop.warnings).toEqual([]);
   });
 
   it.each(['old', 'new beside an old instance', 'the successor of an old instance'])(

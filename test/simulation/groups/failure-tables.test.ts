@@ -253,12 +253,13 @@ describe.each([
     });
 
     it.each([
-      ['an expected group gets', { workers: ['job'] }, numbers(12)],
-      ['any other group misses', undefined, []],
-    ])('of all instances, %s the events from before its first member', async (_title, expectedGroups, ids) => {
+      ['an expected group gets', { workers: ['job'] }, 60_000, numbers(12)],
+      ['a group that starts within a minute gets', undefined, 6_000, numbers(12)],
+      ['any other group misses', undefined, 60_000, []],
+    ])('of all instances, %s the events from before its first member', async (_title, expectedGroups, ms, ids) => {
       const lab = await Workers.start(0, {}, { expectedGroups });
       await startApp(lab.cluster, 'gateway');
-      await lab.pass(6_000);
+      await lab.pass(ms);
       emit(lab, numbers(12));
       await lab.pass(10_000);
       await lab.add();
@@ -276,6 +277,7 @@ describe.each([
 
     it('a renamed group gets the events since its first member started', async () => {
       const lab = await Workers.start(1);
+      await lab.pass(60_000);
       emit(lab, numbers(4));
       await lab.pass(1_000);
       const renamed = await lab.add({ queue: 'renamed' });

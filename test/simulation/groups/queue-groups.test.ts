@@ -1,6 +1,6 @@
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { GwyhClientProxy, GwyhRecord, GwyhServer } from '../../../lib/index.js';
+import { GwyhClientProxy, GwyhQueueFullError, GwyhRecord, GwyhServer } from '../../../lib/index.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import { numbers, sorted, startServer } from './servers.js';
 
@@ -25,6 +25,13 @@ async function setUp(size, work = (_index, _cluster): unknown => undefined, { em
     for (const id of ids) await emitter.emit('job', toData(id));
   };
   return { cluster, network: cluster.network, emitter, members, runs, addMember, emitAll };
+}
+
+/** A group that starts in the cluster's first minute would get all events. */
+async function setUpOld(size) {
+  const setup = await setUp(size);
+  setup.network.advance(60_000);
+  return setup;
 }
 
 describe('routing', () => {
@@ -195,7 +202,7 @@ describe('a group that the emitter does not know yet', () => {
   });
 
   it('gets the events since its first members started, once each, and no old ones', async () => {
-    const { cluster, network, runs, addMember, emitAll } = await setUp(0);
+    const { cluster, network, runs, addMember, emitAll } = await setUpOld(0);
     await cluster.add(1);
     await network.run(10_000);
     await emitAll([-1]);
@@ -208,7 +215,7 @@ describe('a group that the emitter does not know yet', () => {
   });
 
   it.each([false, 'old'])('does not get what the instance before it handled with the queue %j', async queue => {
-    const { cluster, network, runs, addMember, emitAll } = await setUp(0);
+    const { cluster, network, runs, addMember, emitAll } = await setUpOld(0);
     const old = await startServer(cluster, [['job', queue, () => undefined]]);
     await cluster.converge();
     await network.run(1_000);
@@ -222,7 +229,7 @@ describe('a group that the emitter does not know yet', () => {
   });
 
   it.each([0.02, 0.1, 0.3])('gets no old events when its member tells its age again, at %f ms', async latencyMs => {
-    const { cluster, network, emitter } = await setUp(0);
+    const { cluster, network, emitter } = await setUpOld(0);
     network.conditions = () => ({ latencyMs });
     const old = await startServer(cluster, [['job', 'old', () => undefined]]);
     await cluster.converge();
@@ -242,11 +249,8 @@ describe('a group that the emitter does not know yet', () => {
     expect(runs).toEqual([1]);
   });
 
-  it.each([
-    [12, 0],
-    [45, 10],
-  ])('gets or counts the events of the %i s in which its only member was cut off', async (seconds, lost) => {
-    const { cluster, network, members, runs } = await setUp(1);
+  it.each([12, 45])('gets the events of the %i s in which its only member was cut off', async seconds => {
+    const { cluster, network, members, runs } = await setUpOld(1);
     await cluster.add(1);
     cluster.isolate(members[0].node);
     network.advance(10_000);
@@ -257,11 +261,11 @@ describe('a group that the emitter does not know yet', () => {
     network.heal();
     network.advance(20_000);
     await network.run(100);
-    expect([runs[0], late.node.metrics().groupEventsLost]).toEqual([numbers(10 - lost), lost]);
+    expect([runs[0], late.node.metrics().groupEventsLost]).toEqual([numbers(10), 0]);
   });
 
   it('does not get old events from an emitter that returns from a partition', async () => {
-    const { cluster, network, runs, addMember } = await setUp(0);
+    const { cluster, network, runs, addMember } = await setUpOld(0);
     const emitter = await startServer(cluster);
     await cluster.converge();
     await emitter.emit('job', 0);
@@ -279,7 +283,7 @@ describe('a group that the emitter does not know yet', () => {
     // Discarded events are counted in periods of 250 ms, so the earlier event needs a period of its own.
     { seconds: 45, quietMs: 1_000, expected: { ids: [2, 3], lost: 2, rerouted: 0 } },
   ])('gets or counts the events in between if an older member appears after $seconds s', async row => {
-    const { cluster, network, emitter, runs, addMember, emitAll } = await setUp(0);
+    const { cluster, network, emitter, runs, addMember, emitAll } = await setUpOld(0);
     const [peer] = await cluster.add(1);
     await network.run(6_000);
     await emitAll([-1]);
@@ -302,7 +306,7 @@ describe('a group that the emitter does not know yet', () => {
   });
 
   it('does not get old events when the emitter joins it with an overlapping pattern', async () => {
-    const { cluster, network, runs, addMember } = await setUp(0);
+    const { cluster, network, runs, addMember } = await setUpOld(0);
     const node = cluster.create();
     await node.start();
     await network.run(6_000);
@@ -437,17 +441,21 @@ describe('backpressure', () => {
     expect(network.now() - began).toBeLessThan(1_000);
   });
 
-  it('stops waiting for a stuck group, bounds its memory and serves other groups', async () => {
+  it('stops waiting for a stuck group, and fails the emits that do not fit its memory', async () => {
     const options = { emitter: { requestTimeoutMs: 1_000, maxSendQueueBytes: 4_194_304 } };
-    const { cluster, network, emitter, runs, emitAll } = await setUp(1, () => NEVER, options);
+    const { cluster, network, emitter, runs } = await setUp(1, () => NEVER, options);
     const others = [];
     await startServer(cluster, [['job', 'other', ({ id }) => others.push(id)]]);
     await cluster.converge();
-    await cluster.outcome(emitAll(numbers(60), large));
+    const outcomes = [];
+    for (const id of numbers(60))
+      outcomes.push(await cluster.outcome(emitter.emit('job', large(id)).catch(error => error)));
+    const accepted = numbers(60).filter(id => !(outcomes[id] instanceof GwyhQueueFullError));
     await network.run(2_000);
-    expect(others).toEqual(numbers(60));
-    expect(runs[0].length).toBeLessThanOrEqual(42);
-    expect(emitter.node.metrics().groupEventsLost).toBe(60 - runs[0].length);
+    expect([others, runs[0]]).toEqual([accepted, accepted]);
+    expect(accepted.length).toBeGreaterThanOrEqual(38);
+    expect(accepted.length).toBeLessThanOrEqual(42);
+    expect(emitter.node.metrics().groupEventsLost).toBe(0);
   });
 
   it('lets a handler run longer than requestTimeoutMs', async () => {
@@ -504,14 +512,14 @@ describe('members that fail or leave', () => {
     expect([runs, cluster.complaints]).toEqual([[[], numbers(2_000)], []]);
   });
 
-  it('warns of a group without members every 10 s, and forgets it after 10 minutes', async () => {
+  it('forgets a group without members after 10 minutes, and then warns of its events', async () => {
     const { cluster, network, emitter, members, emitAll } = await setUp(1);
     await cluster.add(1);
     await cluster.outcome(members[0].stop());
     for (const id of numbers(30)) await Promise.all([emitAll([id]), network.run(1_000)]);
     network.advance(600_000);
     expect(emitter.node.metrics()).toMatchObject({ groupEventsLost: 30, groupEventsPending: 0 });
-    expect(cluster.complaints).toEqual(Array(4).fill(expect.stringContaining('the group has no member left')));
+    expect(cluster.complaints).toEqual([expect.stringMatching(/30 events .* the group has no member left/)]);
     await emitAll([30]);
     expect(emitter.node.metrics().groupEventsSent).toBe(30);
   });

@@ -16,6 +16,9 @@ const MAX_CACHED_LENGTH = 256;
 /** A group that has had no member for this long is taken for removed, ms. */
 export const FORGET_MS = 600_000;
 
+/** Interval at which a waiting event checks whether its group is still remembered, ms. */
+export const RECHECK_MS = 5_000;
+
 const NONE: readonly never[] = [];
 
 /** A pattern that a group handles in a zone: with any of its members, or with those of one service. */
@@ -36,7 +39,7 @@ export interface Destination extends Omit<RouteQuery, 'handler' | 'startedAt' | 
   /** `NO_GROUP` if `member` is set. */
   readonly group: string;
   readonly pattern: string;
-  /** How many ms events wait for a member, if not `requestTimeoutMs`. */
+  /** How many ms events wait for a member, if the application has set that. */
   readonly timeoutMs?: number | undefined;
   /**
    * Set if the group is only expected to handle the pattern. Events of different patterns wait there together, so it has
@@ -94,14 +97,18 @@ export class KnownGroups {
     this.cached.clear();
   }
 
-  isExpected({ group, pattern }: Subscription): boolean {
+  isExpected({ group, pattern }: Pick<Subscription, 'group' | 'pattern'>): boolean {
     return this.expecting(pattern).some(each => each.group === group);
   }
 
-  /** The longest `waitMs` of the expected groups that may belong to the service, or 0. */
-  waitFor(service: string, pattern: string): number {
-    if (this.expected.size === 0) return 0;
-    return longestWait(this.expecting(pattern).filter(each => (each.service ?? service) === service)) ?? 0;
+  /** Whether an expected group may belong to the service. */
+  expectsService(service: string, pattern: string): boolean {
+    return this.expectingIn(service, pattern).length > 0;
+  }
+
+  /** The longest `waitMs` of the expected groups that may belong to the service. */
+  waitFor(service: string, pattern: string): number | undefined {
+    return this.expected.size === 0 ? undefined : longestWait(this.expectingIn(service, pattern));
   }
 
   subscriptionsOf(id: NodeId): readonly Subscription[] {
@@ -212,6 +219,10 @@ export class KnownGroups {
 
   private expecting(pattern: string): Expected[] {
     return [...this.expected.values()].filter(each => each.matches(pattern));
+  }
+
+  private expectingIn(service: string, pattern: string): Expected[] {
+    return this.expecting(pattern).filter(each => (each.service ?? service) === service);
   }
 
   private subscriptionOf(

@@ -1,6 +1,4 @@
 import type { NodeId } from '../../../engine/index.js';
-import { describeValue } from '../../base/errors.js';
-import { maskKey } from '../../base/mask-key.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { encodeGroupMessage, type GroupMessage } from '../../messaging/group-messages.js';
 import { MemoryBudget } from '../../messaging/memory-budget.js';
@@ -8,16 +6,11 @@ import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import { AdoptionReports } from './adoption-reports.js';
 import { DeadLetterForwarder } from './dead-letter-forwarder.js';
 import { Dispatcher, type DispatcherHost } from './dispatcher.js';
-import { countBlocked, KeyOrder } from './key-order.js';
+import { EventRoom, explainFull } from './event-room.js';
+import { KeyOrder } from './key-order.js';
 import type { Destination, KnownGroups } from '../base/known-groups.js';
 import type { LostEvents } from '../base/lost-events.js';
-import {
-  EVENT_OVERHEAD_BYTES,
-  type GroupEvent,
-  type KeyLine,
-  OutgoingEvent,
-  type OutgoingRoute,
-} from './outgoing-event.js';
+import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent, type OutgoingRoute } from './outgoing-event.js';
 import { Pauses } from './pauses.js';
 import { RouteTable } from './route-table.js';
 
@@ -25,6 +18,7 @@ import { RouteTable } from './route-table.js';
 export class OwnedEvents {
   readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0, groupEventsRetried: 0 };
   readonly budget: MemoryBudget;
+  readonly room: EventRoom;
   readonly routes: RouteTable;
   /** These three hold the events that are `blocked`, `queued` and `paused`. */
   readonly keys = new KeyOrder(event => this.dispatcher.remove(event));
@@ -39,10 +33,11 @@ export class OwnedEvents {
     private readonly parts: MessagingParts,
     private readonly lost: LostEvents,
     receiver: { countRunning(group: string): number },
-    known: KnownGroups,
+    private readonly known: KnownGroups,
     private readonly host: DispatcherHost & { ended(event: OutgoingEvent): void },
   ) {
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
+    this.room = new EventRoom(parts, this, known);
     this.routes = new RouteTable(parts, this.budget, receiver, known);
     this.reports = new AdoptionReports(parts);
     this.deadLetters = new DeadLetterForwarder(parts, this.budget, this.reports);
@@ -50,16 +45,21 @@ export class OwnedEvents {
     this.pauses = new Pauses(parts, event => this.requeue(event));
   }
 
-  /** Takes an event of this node. Returns undefined, and reports it, if there is no room. */
-  admit(to: Destination, { sequence, payload, tracker }: GroupEvent, now: number): OutgoingEvent | undefined {
+  /** The copy of an event of this node for one destination. It takes no room until it is admitted. */
+  create(to: Destination, { sequence, payload, tracker }: GroupEvent, now: number): OutgoingEvent {
     const { group, pattern, zones, service } = to;
-    const route = this.routes.of(to);
     const header = (zones ?? service) === undefined ? undefined : { zones, service };
-    const event = new OutgoingEvent(route, { sequence, group, attempt: 1, pattern, payload, header }, tracker, now);
+    const message = { sequence, group, attempt: 1, pattern, payload, header };
+    return new OutgoingEvent(this.routes.of(to), message, tracker, now);
+  }
+
+  /** Takes an event of this node. Returns undefined, and reports it, if there is no room. */
+  admit(to: Destination, emitted: GroupEvent, now: number): OutgoingEvent | undefined {
+    const event = this.create(to, emitted, now);
     this.counters.groupEventsSent++;
-    if (!this.makeRoom(event)) return void this.report(event, 'full', undefined, explainFull(this.keys.find(event)));
+    if (!this.room.make(event)) return void this.report(event, 'full', undefined, explainFull(this.keys.find(event)));
     this.charge(event, now);
-    tracker?.copies.add(event);
+    event.tracker?.copies.add(event);
     return event;
   }
 
@@ -150,6 +150,20 @@ export class OwnedEvents {
     this.report(event, reason, member);
   }
 
+  /** Gives up an event that no member has, to free its memory. */
+  drop(event: OutgoingEvent, explanation: string | undefined): void {
+    this.detach(event);
+    this.finish(event);
+    this.report(event, 'full', undefined, explanation);
+  }
+
+  /** Whether the event's group may return, and no application would store its dead letter. */
+  isWorthKeeping(event: OutgoingEvent): boolean {
+    const { group, zones, service } = event.route.destination;
+    if (this.parts.handlers.groups.takesDeadLetters() || this.deadLetters.serviceOf(event) !== undefined) return false;
+    return this.known.find(event.pattern, zones, service).some(each => each.group === group);
+  }
+
   /** Ends the event without a report. @param hasNoMember whether it has waited for a member in vain. */
   finish(event: OutgoingEvent, hasNoMember = false): void {
     const next = this.remove(event);
@@ -163,24 +177,6 @@ export class OwnedEvents {
   list(): OutgoingEvent[] {
     const queued = [...this.dispatcher.routes()].flatMap(route => route.queue.list());
     return [...queued, ...this.keys.blocked(), ...this.pauses.all()];
-  }
-
-  /**
-   * Returns whether a new event fits. If memory is short, a key that holds more than the event's own key, and more than
-   * the rest of its route, gives up its last events.
-   */
-  private makeRoom(event: OutgoingEvent): boolean {
-    const { route, bytes } = event;
-    while (!this.budget.admits(route, bytes)) {
-      const ownBytes = bytes + Math.max(this.keys.find(event)?.blockedBytes ?? 0, route.pending);
-      // A member may be adopting the blocked events of a closing node.
-      const last = this.parts.shutdown.hasReached('offeringEvents') ? undefined : this.keys.findLastOfLargest(ownBytes);
-      if (last === undefined) return false;
-      const explanation = explainFull(last.keyLine);
-      this.finish(last);
-      this.report(last, 'full', undefined, explanation);
-    }
-    return true;
   }
 
   /** Returns the next event of its key, if any. */
@@ -238,13 +234,4 @@ export class OwnedEvents {
     else tracker.settle(loss);
     this.deadLetters.add(event, loss);
   }
-}
-
-/** Undefined unless the key has blocked events. */
-function explainFull(line: KeyLine | undefined): string | undefined {
-  if (line === undefined || line.blockedBytes === 0) return undefined;
-  return (
-    `the send queue is full of unfinished events, of which ${countBlocked(line) + 1} have the key ${describeValue(maskKey(line.current.key!))}. ` +
-    'Check the handlers of that key, await emit(), or raise "maxSendQueueBytes".'
-  );
 }

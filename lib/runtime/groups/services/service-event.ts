@@ -19,6 +19,11 @@ export interface ServiceEventHost {
   finished(event: ServiceEvent): void;
 }
 
+/** More than the copy for a group takes, so that a full queue fits when the service appears. */
+export function bytesToHold(payload: Uint8Array): number {
+  return payload.length + 2 * EVENT_OVERHEAD_BYTES;
+}
+
 /** An event for one service. Collects the outcomes of its recipients, and reports them. */
 export class ServiceEvent implements EventTracker {
   readonly sequence: number;
@@ -56,9 +61,8 @@ export class ServiceEvent implements EventTracker {
     }
   }
 
-  /** More than the copy for a group takes, so that a full queue fits when the service appears. */
   get bytes(): number {
-    return this.payload.length + 2 * EVENT_OVERHEAD_BYTES;
+    return bytesToHold(this.payload);
   }
 
   /** A replica that is no recipient, such as one that is starting, may have got the event from the log. */

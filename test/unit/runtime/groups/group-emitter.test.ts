@@ -34,9 +34,10 @@ describe('an expected group', () => {
   it('gets the events of a key one at a time, and their memory is freed', () => {
     lab = new GroupLab({ maxSendQueueBytes: 10_000 });
     expectGroups({});
+    const { groups } = lab.delivery;
     const emit = bytes =>
-      void lab.delivery.groups.emit(
-        'a',
+      void groups.emit(
+        groups.known.find('a'),
         new Topic('', 'a'),
         encodeEvent('a', 'x'.repeat(bytes), { [ORDERING_KEY_HEADER]: 'k' }),
       );
@@ -52,7 +53,7 @@ describe('an expected group', () => {
   });
 
   it.each([
-    [[{}], 30_000],
+    [[{}], 600_000],
     [
       [
         { waitMs: 1_000 },
@@ -100,19 +101,15 @@ describe('an expected group', () => {
 
 describe('a group that has missed events', () => {
   it.each([
-    ['within a minute of the start of the cluster', 1_000, 0, 1],
-    ['later', 51_000, 0, 0],
-    ['in an older cluster', 1_000, 60_000, 0],
-  ])('%s is warned of only if all instances are new', (_, ms, uptimeMs, count) => {
+    ['within a minute of the start of the cluster', 1_000, 0, [1]],
+    ['later', 51_000, 0, []],
+    ['in an older cluster', 1_000, 60_000, []],
+  ])('%s gets them only if all instances are new', (_, ms, uptimeMs, expected) => {
     lab.add({ names: null }, { incarnation: lab.time - uptimeMs });
     lab.pass(ms);
     lab.emit();
     lab.pass(1_000);
-    join(['g a']);
-    join(['h a']);
-    expect(linesWith('STARTED_LATE')).toEqual(
-      times(count, () => expect.stringContaining('"g" did not get the events (such as "a")')),
-    );
+    expect([sequences(takeEvents(join())), lab.logs]).toEqual([expected, []]);
   });
 
   it('in another zone draws no warning', () => {

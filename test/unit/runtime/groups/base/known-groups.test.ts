@@ -7,6 +7,8 @@ import { Lab, times } from '../../delivery/lab.js';
 let lab;
 beforeEach(() => {
   lab = new Lab();
+  // A group that starts in the cluster's first minute gets all events.
+  lab.pass(60_000);
 });
 
 const join = (groups = ['g a'], fields) => lab.add({ names: null, groups }, fields);
@@ -111,6 +113,7 @@ const isLearning = () => lab.delivery.groups.fetchMissingGroups(lab.time);
 describe('a new emitter', () => {
   beforeEach(() => {
     lab = new Lab({ isReady: false });
+    lab.pass(60_000);
   });
 
   it('sends all its events to the groups that it finds', () => {

@@ -76,7 +76,8 @@ describe('an event', () => {
     expect(lab.delivery.metrics.groupEventsRerouted).toBe(0);
   });
 
-  it('waits 30 s for a member, but as long as earlier ones run', () => {
+  it('whose dead letter is stored waits 30 s for a member, but as long as earlier ones run', () => {
+    lab.ownGroups.takesDeadLetters = () => true;
     lab.emit();
     first.path = second.path = 'silent';
     lab.emit();
@@ -116,8 +117,9 @@ describe('an event', () => {
     expect(got(first)).toEqual(sent);
   });
 
-  it('is given up if memory is full', () => {
+  it('whose dead letter is stored is given up if memory is full', () => {
     start(WORKER, { maxSendQueueBytes: 10_000 });
+    lab.ownGroups.takesDeadLetters = () => true;
     times(2, () => lab.emit('a', 6_000));
     expect([got(first), losses()]).toEqual([[2], [['full', false]]]);
   });
@@ -222,7 +224,8 @@ describe('an emit', () => {
     [1_024, 1],
     [4, 2 ** 20],
   ])('waits while %i events of %i bytes are unfinished', async (count, bytes) => {
-    const emits = times(count, () => lab.delivery.groups.emit('a', new Topic('', 'a'), Buffer.alloc(bytes)));
+    const { groups } = lab.delivery;
+    const emits = times(count, () => groups.emit(groups.known.find('a'), new Topic('', 'a'), Buffer.alloc(bytes)));
     expect(emits.findIndex(Boolean)).toBe(count - 1);
     finish(first);
     expect([await isPending(emits.at(-1)), lab.waits]).toEqual([false, [`"a" for queue group "g" at ${first.id}`]]);
