@@ -216,6 +216,7 @@ export class Delivery {
 
   /** Must be called after the router was invalidated for a member's profile, or this node's. */
   private updateGroups(id: NodeId): void {
+    this.emitter.requestPatterns.reset();
     this.groups.memberChanged(id);
     this.services.memberChanged(id);
     this.groupSender.wake();

@@ -95,13 +95,13 @@ describe('skipped global enhancers', () => {
   });
 });
 
-it('warns once of an event that meets only a @MessagePattern()', async () => {
+it('warns once of an event that meets only the wildcard of a @MessagePattern()', async () => {
   const { cluster, client, logger, calls } = await start();
-  // Until then it may still find other instances.
-  await cluster.network.run(6_000);
+  await cluster.add();
+  await cluster.network.run(1_000);
   for (const pattern of ['paid', 'other', 'mail.send', 'mail.send']) client.emit(pattern, 1);
   await cluster.settle();
-  expect(calls).toEqual(['paid']);
+  expect(calls).toEqual(['paid', 'paid']);
   expect(logger.of('warn')).toEqual([expect.stringMatching(/"mail.send".*@MessagePattern\(\).*Use send\(\)/)]);
 });
 

@@ -57,14 +57,10 @@ describe('events that nobody handles', () => {
     expect(lines).toEqual(['new', 'g'].map(name => expect.stringContaining(`"${name}"`)));
   });
 
-  it('draw one line for each likely cause', () => {
+  it('draw one warning if a request handler matches them', () => {
     const { lines, events } = createUnhandled();
-    for (let i = 0; i < 2; i++) {
-      events.add('a', () => true);
-      for (const service of ['x', 'y']) events.warnOfRequestHandler(service, 'a');
-    }
-    const causes = ['reached nobody.*HANDLER_MISMATCH', 'service "x".*HANDLER_MISMATCH', 'service "y"'];
-    expect([lines, events.count]).toEqual([causes.map(cause => expect.stringMatching(cause)), 2]);
+    for (let i = 0; i < 2; i++) events.add('a', () => true);
+    expect([lines, events.count]).toEqual([[expect.stringMatching('reached nobody.*HANDLER_MISMATCH')], 2]);
   });
 });
 
@@ -188,7 +184,7 @@ describe('listeners that were left behind', () => {
     warnings.reportPending();
     const expected = [
       '^a has stopped answering.*LISTENER_LEFT_BEHIND',
-      '^b has stopped waiting.*EVENT_LEFT_BEHIND',
+      '^b has stopped waiting.*LISTENER_LEFT_BEHIND',
       '^c .*DISCARDED',
     ];
     expect(lines).toEqual(expected.map(each => expect.stringMatching(each)));
