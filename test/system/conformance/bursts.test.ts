@@ -9,6 +9,7 @@ import { NAMES } from './deployments.js';
 import { TRANSPORTS } from './transports.js';
 
 const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(4));
+const block = ms => Atomics.wait(NEVER_NOTIFIED, 0, 0, ms);
 
 /** The handler blocks for 10 ms at first. Then the test steps in, and soon afterwards the rest is quick. */
 const INTERRUPT_AT = 200;
@@ -17,16 +18,15 @@ const QUICK_FROM = 250;
 /** A sender gossips its events at first, and sends them directly after this long, ms. */
 const SETTLED_MS = 2_500;
 
-async function startBurst(name, burst, interrupt) {
+/** Starts a listener, which calls `onEvent` with the number of events so far, and then its sender. */
+async function start(name, burst, onEvent) {
   const handled = [];
-  let sender;
 
   @Controller()
   class Products {
     @EventPattern('product.changed')
     changed({ id }) {
-      if (handled.length < QUICK_FROM) Atomics.wait(NEVER_NOTIFIED, 0, 0, 10);
-      if (handled.push(id) === INTERRUPT_AT) interrupt(sender);
+      onEvent(handled.push(id));
     }
 
     @MessagePattern('product.count')
@@ -39,9 +39,17 @@ async function startBurst(name, burst, interrupt) {
   const { app, client } = await TRANSPORTS[name].start(module, onTestFinished);
   onTestFinished(() => app.close());
   const settings = JSON.stringify({ transport: client.transport, options: client.options, ...burst });
-  sender = fork(new URL('burst-sender.mjs', import.meta.url), [settings], { execArgv: [] });
+  const sender = fork(new URL('burst-sender.mjs', import.meta.url), [settings], { execArgv: [] });
   onTestFinished(() => void sender.kill('SIGKILL'));
-  return { sender, handled };
+  return { app, sender, handled };
+}
+
+async function startBurst(name, burst, interrupt) {
+  const started = await start(name, burst, count => {
+    if (count <= QUICK_FROM) block(10);
+    if (count === INTERRUPT_AT) interrupt(started.sender);
+  });
+  return started;
 }
 
 describe.each(NAMES.filter(name => name !== 'GwyhServer'))('a burst on %s', name => {
@@ -59,4 +67,16 @@ describe.each(NAMES.filter(name => name !== 'GwyhServer'))('a burst on %s', name
       expect(handled).toEqual([...handled.keys()]);
     },
   );
+
+  it('is handled before a stop ends, although that takes over 5 s', async () => {
+    let stop;
+    const stopped = new Promise(resolve => (stop = () => resolve(app.close())));
+    const { app, handled } = await start(name, { count: 800, delayMs: 0, textLength: 0 }, count => {
+      // The whole burst arrives during the first handler. The timer stands for a signal.
+      block(count === 1 ? 500 : 9);
+      if (count === 1) setTimeout(stop, 1_000);
+    });
+    await stopped;
+    expect(handled).toHaveLength(800);
+  });
 });

@@ -29,6 +29,11 @@ function moduleOf(server: number, runs: object[]) {
       runs.push({ server, id });
     }
 
+    @EventPattern('account.*', { queue: '' })
+    account({ id }) {
+      runs.push({ server, id });
+    }
+
     @EventPattern('invoice.>', { queue: 'billing' })
     invoice({ id }) {
       runs.push({ server, id });
@@ -85,6 +90,12 @@ describe.each(names)('events on %s', name => {
     await emitMixed(30, ['user.created']);
     await expect.poll(() => runs.length, PATIENT).toBeGreaterThanOrEqual(90);
     expect([sortedIdsAt(0, 1), sortedIdsAt(2, 3), sortedIdsAt(4)]).toEqual(Array(3).fill(numbers(30)));
+  });
+
+  it('runs a wildcard handler for each event, without an option', async () => {
+    await emitMixed(20, ['account.created', 'account.deleted']);
+    await expect.poll(() => idsAt(4), PATIENT).toEqual(numbers(20));
+    await expect.poll(() => runs.length, PATIENT).toBe(20 * SERVICES.length);
   });
 
   it("prefers a handler's queue to the server's, and spreads its wildcard events", async () => {

@@ -7,7 +7,7 @@ import { missingBroker, startBroker } from '../../programs/bench/transports/brok
 
 export const QUIET = { logger: false, abortOnError: false };
 
-const OPTIONS = { requests: true, wildcards: true, bind: '127.0.0.1:0', peers: [] };
+const OPTIONS = { requests: true, bind: '127.0.0.1:0', peers: [] };
 
 const gwyh = {
   patternOf: context => context.getPattern(),
