@@ -1,4 +1,4 @@
-import { PATH_METADATA, RESPONSE_PASSTHROUGH_METADATA, ROUTE_ARGS_METADATA } from '@nestjs/common/constants.js';
+import { PATH_METADATA, ROUTE_ARGS_METADATA } from '@nestjs/common/constants.js';
 import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
 import { MetadataScanner, type ModulesContainer } from '@nestjs/core';
 
@@ -8,7 +8,7 @@ export interface Route {
   readonly name: string;
 }
 
-/** The HTTP routes that send their own response, and whose result Nest therefore ignores. */
+/** The HTTP routes that take `@Res()` or `@Next()`, and so shape their response by more than their result. */
 export function routesWithOwnResponse(modules: ModulesContainer): Route[] {
   const scanner = new MetadataScanner();
   return [...modules.values()]
@@ -19,7 +19,6 @@ export function routesWithOwnResponse(modules: ModulesContainer): Route[] {
 
 function sendsOwnResponse({ controller, name }: Route): boolean {
   if (!Reflect.hasMetadata(PATH_METADATA, controller.prototype[name])) return false;
-  if (Reflect.getMetadata(RESPONSE_PASSTHROUGH_METADATA, controller, name)) return false;
   const parameters = Object.keys(Reflect.getMetadata(ROUTE_ARGS_METADATA, controller, name) ?? {});
-  return parameters.some(key => key.startsWith(`${RouteParamtypes.RESPONSE}:`));
+  return parameters.some(key => [RouteParamtypes.RESPONSE, RouteParamtypes.NEXT].includes(Number.parseInt(key, 10)));
 }

@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import { CacheModule } from '@nestjs/cache-manager';
-import { Controller, Get, Res, Scope } from '@nestjs/common';
+import { Controller, Get, Next, Res, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -149,6 +149,10 @@ describe.each([
       @GwyhCached({ key: 'passthrough' })
       async passthrough(@Res({ passthrough: true }) _response) {}
 
+      @Get('next')
+      @GwyhCached({ key: 'next' })
+      async next(@Next() _next) {}
+
       @Get('returned')
       @GwyhCached({ key: 'returned' })
       async returned() {}
@@ -157,16 +161,19 @@ describe.each([
       async uncached(@Res() _response) {}
     }
 
-    it('draws a warning only if it is cached and responds through @Res()', async () => {
+    it('fails the start only if it is cached and takes @Res() or @Next()', async () => {
       class Inherited extends Reports {}
       class Overridden extends Reports {
         @Get('own')
         override async own(@Res() _response) {}
       }
-      expect(await start({ controllers: [Reports, Inherited, Overridden] })).toEqual({
-        codes: ['GWYH_CACHE_ROUTE_USES_RES'],
-        text: expect.stringContaining('@Res(): Reports.own(), Inherited.own(). A'),
-      });
+      expect(await outcomeOf({ controllers: [Reports] })).toMatch(
+        ': Reports.own(), Reports.passthrough(), Reports.next(). A cache hit',
+      );
+      expect(await outcomeOf({ controllers: [Inherited] })).toMatch(/Inherited.own\(\).*to the service method/);
+      expect(await outcomeOf({ controllers: [Overridden] })).toMatch(
+        ': Overridden.passthrough(), Overridden.next(). A',
+      );
     });
   });
 });
