@@ -35,20 +35,6 @@ it.each([
   expect(stdout.match(/true|false/g)).toEqual(['false', 'false', 'true']);
 });
 
-it('undefined in the keys that are read draws one line for the whole process', async () => {
-  const { stderr } = await run(`
-    for (const mutedWarnings of [['GWYH_CACHE_KEY_UNDEFINED'], [], []]) {
-      const network = new VirtualNetwork();
-      const node = new GwyhNode({ network, mutedWarnings });
-      const [cache, store] = [new GwyhCache(node), new GwyhKeyvStore(node)];
-      await network.until(node.start());
-      for (const key of ['tea:undefined', 'cups:undefined']) await network.until(cache.wrap(key, () => 1));
-      await network.until(store.get('pots:undefined'));
-    }
-    process.exit();`);
-  expect(stderr.match(/.*GWYH_CACHE_KEY_UNDEFINED.*/g)).toEqual([expect.stringMatching(/"tea:undefined".*harmless/)]);
-});
-
 it.each([
   ['a running request handler', 'MessagePattern', "send('a', 1).subscribe()", 1],
   ['a running event handler', 'EventPattern', "emit('a', 1)", 1],

@@ -21,6 +21,8 @@ interface Repetition {
   /** Separates the warnings that share a code. */
   readonly reason?: string;
   readonly intervalMs?: number;
+  /** Whether a key's prefix also ends at a dash or an underscore. Its arguments may follow those. */
+  readonly byFirstWord?: boolean;
 }
 
 /** Logs each code and reason once an hour for each prefix of a key, so that one mistake does not hide another. */
@@ -38,12 +40,13 @@ export class KeyWarnings {
     code: WarningCode,
     { id, key }: NamedKey,
     predicate: string,
-    { reason = '', intervalMs = INTERVAL_MS }: Repetition = {},
+    { reason = '', intervalMs = INTERVAL_MS, byFirstWord }: Repetition = {},
   ): void {
     const { namespace, name = id } = parseId(this.topic, id);
     const kind = `${code} ${reason}`;
     if (!this.throttles.has(kind)) this.throttles.set(kind, new LogThrottle(this.clock, intervalMs, MAX_PREFIXES));
-    if (!this.throttles.get(kind)!.admit(prefixOf(key ?? name, namespace))) return;
+    const prefix = prefixOf(key ?? name, namespace);
+    if (!this.throttles.get(kind)!.admit(byFirstWord ? prefix.replace(/(?<=.)[-_][^:]*$/, '') : prefix)) return;
     const place = namespace.length === 0 ? '' : ` in the namespace "${namespace.map(maskKey).join(' > ')}"`;
     this.settings.logger.warn(code, `The value of the cache key ${quoteKey(key ?? name)}${place} ${predicate}`);
   }

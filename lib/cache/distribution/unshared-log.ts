@@ -6,7 +6,11 @@ const ADVICE = {
   size: 'it is over 256 KiB or "maxMessageBytes" (reason: size). Cache smaller parts, or set "distribute: false".',
   'second-cache':
     'an older cache of this node has the same keys (reason: second-cache). Give each cache its own "namespace".',
-  'no-service': 'this node cannot tell which members are its replicas (reason: no-service). Set "service".',
+  'no-service':
+    'the service has no name of its own, and two applications can have the same default (reason: no-service). Set ' +
+    '"service" or GWYH_SERVICE.',
+  'same-name':
+    'another cached method has the same name, and so has its class (reason: same-name). Give each class its own name.',
   // It concerns all keys, so `Replicas` warns of it.
   zone: undefined,
   home: undefined,

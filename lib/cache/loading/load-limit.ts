@@ -1,4 +1,5 @@
 import type { Load } from './load.js';
+import { loadIdOf } from '../entries/methods.js';
 import type { Read } from '../entries/read.js';
 
 /** With one, a read that follows a write would wait for the invalid load before it. */
@@ -28,7 +29,7 @@ export class LoadLimit {
 
   /** Counts a load until it has ended or timed out. */
   add(load: Load, outcome: Promise<unknown>): void {
-    const { id } = load.read;
+    const id = loadIdOf(load.read);
     const running = this.byId.get(id) ?? { loads: [], waiting: undefined };
     running.loads = [...running.loads.filter(({ startedAt }) => load.startedAt - startedAt < this.maxLoadMs), load];
     // Loads that never end must not fill the table for good.
@@ -47,7 +48,7 @@ export class LoadLimit {
   wait(read: Read): Promise<void> | undefined {
     const waitMs = this.waitMs(read);
     if (waitMs <= 0) return undefined;
-    const running = this.byId.get(read.id)!;
+    const running = this.byId.get(loadIdOf(read))!;
     if (running.waiting !== undefined) return running.waiting.promise;
     let resolve: () => void;
     const promise = new Promise<void>(each => {
@@ -63,16 +64,16 @@ export class LoadLimit {
     return promise;
   }
 
-  private waitMs({ id, settings }: Read): number {
-    const loads = this.byId.get(id)?.loads ?? [];
+  private waitMs(read: Read): number {
+    const loads = this.byId.get(loadIdOf(read))?.loads ?? [];
     if (loads.length < MAX_RUNNING) return 0;
-    const maxPauseMs = Math.min(this.maxLoadMs, settings.loadTimeoutMs * MAX_SHARE_OF_TIMEOUT);
+    const maxPauseMs = Math.min(this.maxLoadMs, read.settings.loadTimeoutMs * MAX_SHARE_OF_TIMEOUT);
     const pauseMs = Math.min(FIRST_WAIT_MS * 2 ** (loads.length - MAX_RUNNING), maxPauseMs);
     return loads.at(-1)!.startedAt + pauseMs - performance.now();
   }
 
   private remove(load: Load, running: Running): void {
-    const { id } = load.read;
+    const id = loadIdOf(load.read);
     // If an older load is still running after a newer one has ended, it may hang, and must not delay every later read.
     running.loads = running.loads.filter(each => each !== load && each.startedAt > load.startedAt - FIRST_WAIT_MS);
     if (running.loads.length === 0 && this.byId.get(id) === running) this.byId.delete(id);

@@ -1,6 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import { keyTag } from '../entries/dependencies.js';
 import type { Entry } from '../entries/entry-table.js';
+import { loadIdOf } from '../entries/methods.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import { runningHandler } from '../writing/scope.js';
 import type { Load, LoadParts } from '../loading/load.js';
@@ -49,12 +50,12 @@ export class Excuses {
   /** Takes the loader's value of each check. */
   record({ read, startedAt }: Load, entry: Entry, value: unknown): void {
     if (this.commitLagMs === 0) return;
-    if (!awaitsRecheck(entry)) return void this.histories.delete(read.id);
+    if (!awaitsRecheck(entry)) return void this.histories.delete(loadIdOf(read));
     const invalidatedAt = this.invalidatedAt(read.id, entry);
     const sample = { value, at: startedAt };
-    const history = this.histories.get(read.id);
+    const history = this.histories.get(loadIdOf(read));
     if (history === undefined) {
-      this.histories.set(read.id, {
+      this.histories.set(loadIdOf(read), {
         last: sample,
         invalidatedAt,
         beforeInvalidation: undefined,
@@ -77,7 +78,7 @@ export class Excuses {
     const handler = runningHandler();
     const allowsSnapshot = this.allowsOldSnapshot(load, entry);
     if (allowsSnapshot && handler !== undefined && handler.sequence < entry.since.sequence) return 'old-view';
-    if (awaitsRecheck(entry)) return this.holdsCommit(load.read.id, entry) ? 'unproven' : 'late-commit';
+    if (awaitsRecheck(entry)) return this.holdsCommit(loadIdOf(load.read), entry) ? 'unproven' : 'late-commit';
     // The cache does not know when a job began.
     return allowsSnapshot && handler === undefined ? 'unproven' : 'none';
   }
@@ -90,8 +91,8 @@ export class Excuses {
   }
 
   /** An invalidation announces one change. Returns whether the entry has that already, and it was not rolled back. */
-  private holdsCommit(id: string, entry: Entry): boolean {
-    const history = this.histories.get(id)!;
+  private holdsCommit(loadId: string, entry: Entry): boolean {
+    const history = this.histories.get(loadId)!;
     const { last, commitDueUntil } = history;
     return last.at >= commitDueUntil && showsChange(history, entry.value) && showsChange(history, last.value);
   }

@@ -177,7 +177,7 @@ export class Mismatches {
   /** Includes the entries that were built from it. */
   private drop({ id, entry }: Mismatch): void {
     const { node, recent, counters } = this.parts;
-    if (this.entries.table.peek(slotOfId(id)) !== entry) return;
+    if (this.entries.peek({ slot: slotOfId(id), method: entry.method }) !== entry) return;
     // With `distribute`, the next miss must not fetch the same value again.
     if (counters.fetches !== undefined) recent.times.record({ kind: 'key', id }, node.clock.now());
     ignoreErrors(() => this.entries.drop({ kind: 'key', id }));

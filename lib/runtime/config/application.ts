@@ -1,5 +1,5 @@
-import { readFileSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { readFileSync, realpathSync } from 'node:fs';
+import { dirname, join, sep } from 'node:path';
 import { GwyhOptionsError } from '../base/errors.js';
 import { fitsBytes } from '../base/text-size.js';
 import { unquote } from './spelling.js';
@@ -11,23 +11,17 @@ interface Manifest {
   readonly name?: unknown;
   readonly version?: unknown;
   readonly workspaces?: unknown;
-  readonly main?: unknown;
 }
 
 interface Application {
   readonly name?: string;
   readonly version?: string;
-  /** The main script, relative to the package.json that has the name. Empty if there is none, as with `node --eval`. */
-  readonly script?: string;
 }
-
-/** In its fork mode, PM2 starts a script of its own, which loads the application. */
-const PM2_CONTAINER = /\bProcessContainer\w*\.js$/;
 
 let own: Application | undefined;
 
 export function ownApplication(): Application {
-  own ??= findApplication(process.argv[1], process.cwd(), process.env['pm_exec_path']);
+  own ??= findApplication(process.argv[1], process.cwd());
   return own;
 }
 
@@ -49,18 +43,13 @@ function isServiceName(name: unknown): name is string {
  * Reads the nearest package.json with a name, above the main script or else the working directory. A script in
  * node_modules is a test runner or a process manager, not the application.
  */
-export function findApplication(script: string | undefined, cwd: string, pm2Script?: string): Application {
+export function findApplication(script: string | undefined, cwd: string): Application {
   const folder = script && realFolderOf(script);
   const starts = folder && !folder.split(sep).includes('node_modules') ? [folder, cwd] : [cwd];
   for (const candidate of starts.flatMap(foldersAbove)) {
     const { name, version } = manifestOf(candidate) ?? {};
     if (!isServiceName(name)) continue;
-    const main = PM2_CONTAINER.test(script ?? '') ? (pm2Script ?? script) : script;
-    return {
-      name,
-      version: isServiceName(version) ? version : undefined,
-      script: main ? relative(realPathOf(candidate), mainFileOf(main)).replaceAll(sep, '/') : '',
-    };
+    return { name, version: isServiceName(version) ? version : undefined };
   }
   return {};
 }
@@ -85,28 +74,5 @@ function realFolderOf(script: string): string {
     return manifestOf(path) === undefined ? dirname(path) : path;
   } catch {
     return dirname(script);
-  }
-}
-
-/** Gives one path for `node .`, `node dist/main` and `node dist/main.js`. */
-function mainFileOf(script: string): string {
-  const main = manifestOf(script)?.main;
-  const path = typeof main === 'string' ? join(script, main) : script;
-  return realPathOf([path, `${path}.js`, join(path, 'index.js')].find(isFile) ?? path);
-}
-
-function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
-}
-
-function realPathOf(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    return path;
   }
 }

@@ -122,7 +122,7 @@ describe('a distributed value', () => {
     ['a revive that throws', 'class', new User(), { revive: plain => plain.no.such }],
     ['270 kB', 'size', 'x'.repeat(270_000)],
   ])('stays local, with one warning on each replica: %s', async (_, reason, value, options = {}) => {
-    const { cluster, readInTurn } = await startFleet();
+    const { cluster, readInTurn } = await startFleet({ copy: false });
     for (const key of KEYS.slice(0, 3)) {
       expect((await readInTurn(key, () => value, options)).filter(each => each === value)).toHaveLength(3);
     }

@@ -10,16 +10,22 @@ export class ModelDatabase {
   private readonly storage = new AsyncLocalStorage();
   private readonly waiting = [];
   private free = 3;
+  private readonly versions = [];
 
   constructor(
     rowCount,
     private readonly pause,
   ) {
-    this.rows = Array.from({ length: rowCount }, (_, row) => ({ row, order: 0 }));
+    this.rows = Array.from({ length: rowCount }, (_, row) => this.createVersion(row, 0));
   }
 
   get current() {
     return this.storage.getStore();
+  }
+
+  /** The version of which a cache has returned a copy. Only that shows a later commit. */
+  originalOf({ id }) {
+    return this.versions[id];
   }
 
   async select(row) {
@@ -35,7 +41,7 @@ export class ModelDatabase {
 
   async update(row) {
     if (!this.current) return this.transaction(() => this.update(row));
-    const version = { row, order: undefined };
+    const version = this.createVersion(row, undefined);
     this.current.writes.set(row, version);
     await this.pause();
     return version;
@@ -50,6 +56,12 @@ export class ModelDatabase {
       for (const [row, version] of writes) this.rows[row] = Object.assign(version, { order: ++this.commits });
       return result;
     });
+  }
+
+  private createVersion(row, order) {
+    const version = { id: this.versions.length, row, order };
+    this.versions.push(version);
+    return version;
   }
 
   private async savepoint(work) {

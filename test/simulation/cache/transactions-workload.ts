@@ -74,7 +74,8 @@ export async function runTransactionsWorkload(seed, options = {}, replicas = new
   async function read(request, row = random.below(ROWS)) {
     const oldestValid = database.current ? request.validAtBegin : [...request.oldestValid];
     const entities = await find(request.cache, row, pick([0, 0, 1, 2]));
-    for (const { version, isModified } of entities) {
+    for (const { version: copy, isModified } of entities) {
+      const version = database.originalOf(copy);
       const own = database.current?.writes.get(version.row);
       if (isModified) faults.push("a writer's object");
       else if (own !== undefined && own !== version) faults.push("not the transaction's own write");
@@ -90,7 +91,8 @@ export async function runTransactionsWorkload(seed, options = {}, replicas = new
       (await read(request, row)).isModified = true;
       const version = await database.update(row);
       request.written.push(version);
-      if ((await read(request, row)).version.order < version.order) faults.push("not the method's own write");
+      if (database.originalOf((await read(request, row)).version).order < version.order)
+        faults.push("not the method's own write");
     });
   }
 

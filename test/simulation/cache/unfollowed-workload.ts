@@ -47,7 +47,7 @@ export async function runUnfollowedWorkload(seed, options = {}, replicas = new R
       version = await database.update(row);
       invalidatedAt = performance.now();
       await (pick([true, false]) ? cache.invalidate(`row:${row}`) : cache.invalidateTag(`${row}`));
-      if (readsBack && (await find(cache, row)) !== version) faults.push("not the handler's own write");
+      if (readsBack && (await find(cache, row)).id !== version.id) faults.push("not the handler's own write");
       await sleep(pick([0, 200, 200, 1_500]));
       if (random.unit() < 0.2) throw ROLLBACK;
     }
@@ -66,7 +66,7 @@ export async function runUnfollowedWorkload(seed, options = {}, replicas = new R
   async function read(cache) {
     const row = random.below(ROWS);
     const oldest = oldestValid[row];
-    const { order } = await find(cache, row);
+    const { order } = database.originalOf(await find(cache, row));
     if (order === undefined) faults.push('an uncommitted row');
     else if (order < oldest) faults.push('an old row');
   }

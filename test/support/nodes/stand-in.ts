@@ -50,7 +50,7 @@ export function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEven
     wasListConfirmed: true,
     isEnding: false,
     hasKeys: false,
-    distinguishingScript: undefined,
+    isServiceSet: true,
     emitEvent: (_pattern, payload, options) => mock.broadcast(payload, options),
     emitToService: (_target, _pattern, payload, options) => mock.broadcast(payload, options),
     expectGroups: doNothing,

@@ -268,9 +268,9 @@ it.each([
   ['user:{{user.id}}', 2],
   ['/users/:id', 2],
   ['users:all', 0],
-])('the fixed key %s on two methods draws %i warnings', async (key, count) => {
+])('the fixed tag or invalidated key %s draws %i warnings', async (key, count) => {
   class Users {
-    @GwyhCached({ key }) async find(_id) {}
+    @GwyhCached({ key: id => `user:${id}`, tags: [key] }) async find(_id) {}
     @GwyhInvalidates({ keys: [key] }) async change(_id) {}
   }
   const { shop: users, warnings } = await start({}, [Users]);

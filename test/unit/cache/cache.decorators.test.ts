@@ -79,7 +79,7 @@ describe('@GwyhInvalidates()', () => {
 it('keeps the name, length and metadata of a handler, in either order', async () => {
   @Controller()
   class Handlers {
-    @GwyhCached({ key: 'above' })
+    @GwyhCached({ key: () => 'above' })
     @MessagePattern('above')
     @Get(':id')
     @SetMetadata('roles', ['admin'])
@@ -90,7 +90,7 @@ it('keeps the name, length and metadata of a handler, in either order', async ()
     @MessagePattern('below')
     @Get(':id')
     @SetMetadata('roles', ['admin'])
-    @GwyhCached({ key: 'below' })
+    @GwyhCached({ key: () => 'below' })
     async below(@Payload('id') id) {
       return id;
     }

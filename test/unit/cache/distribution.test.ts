@@ -256,18 +256,19 @@ it.each([Buffer.from('ab'), new Float32Array([1, 2]), new BigInt64Array(0), new 
   },
 );
 
-it('a cache logs once with whom it shares, and a default name does not share with an explicit one', async () => {
+it('only instances with "service" share values, and each logs once with whom', async () => {
   const lines = [];
   const logger = { log: line => line.includes('shares values') && lines.push(line), warn() {}, error() {} };
-  const { readInTurn } = await startFleet({}, [
-    { service: undefined, logger },
+  // The default name, from package.json.
+  const named = { service: 'nestjs-gwyh', logger };
+  const { readInTurn, cluster } = await startFleet({}, [
     { service: undefined },
-    { service: 'nestjs-gwyh', logger },
+    { service: undefined, logger },
+    named,
+    named,
   ]);
   let loads = 0;
-  expect(await readInTurn('a', () => ++loads)).toEqual([1, 1, 2]);
-  expect(lines).toEqual([
-    expect.stringMatching(/main script is .*GWYH_SERVICE/),
-    expect.stringMatching(/"nestjs-gwyh" in the zone "default"\.$/),
-  ]);
+  expect(await readInTurn('a', () => ++loads)).toEqual([1, 2, 3, 3]);
+  expect(lines).toEqual(Array(2).fill(expect.stringMatching(/"nestjs-gwyh" in the zone "default"\.$/)));
+  expect(cluster.instances[0].warnings).toEqual([expect.stringMatching(/reason: no-service.*GWYH_SERVICE/)]);
 });

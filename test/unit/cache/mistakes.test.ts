@@ -36,40 +36,19 @@ async function startStores(options = {}) {
   return { a: caches[0], b: caches[1], warnings, settle, pass: ms => deployment.pass(ms) };
 }
 
-/** cache-manager has no `has()`. */
-async function startKeyvs() {
-  const stores = await startStores();
-  return { ...stores, a: stores.a.stores[0] };
-}
+describe('an invalidation that was built from a wrong value', () => {
+  const CODE = 'GWYH_CACHE_INVALIDATION_SUSPECT';
 
-describe('a key that was built from a wrong value', () => {
-  const CODE = 'GWYH_CACHE_KEY_UNDEFINED';
-  const OBJECT = 'GWYH_CACHE_KEY_OBJECT';
-
-  it.each([
-    ['wrap', startPair],
-    ['has', startPair],
-    ['invalidate', startPair],
-    ['invalidateTag', startPair],
-    ['get', startStores],
-    ['has', startKeyvs],
-    ['set', startStores],
-    ['del', startStores],
-  ])('draws one warning for each prefix with an object in %s()', async (method, start) => {
-    const { a, warnings } = await start();
-    const second = { wrap: () => 1, set: 1 }[method];
-    for (const key of ['book:1', `book:${{}}`, `book:2:${{}}`, `shop:${{}}`]) await a[method](key, second);
-    expect(warnings).toEqual([warning(OBJECT, '"book:'), warning(OBJECT, '"shop:')]);
-  });
-
-  it.each([
-    ['invalidate', startPair],
-    ['invalidateTag', startPair],
-    ['del', startStores],
-  ])('draws one warning for each prefix with undefined in %s()', async (method, start) => {
-    const { a, warnings } = await start();
-    for (const key of ['book:1', 'book:undefined', 'book:2:undefined', 'shop:undefined']) await a[method](key);
-    expect(warnings).toEqual([warning(CODE, '"book:undefined".*mutedWarnings'), warning(CODE, '"shop:undefined"')]);
+  describe.each(['undefined', `${{}}`])('%s', mark => {
+    it.each([
+      ['invalidate', startPair],
+      ['invalidateTag', startPair],
+      ['del', startStores],
+    ])('draws one warning for each prefix in %s()', async (method, start) => {
+      const { a, warnings } = await start();
+      for (const key of ['book:1', `book:${mark}`, `book:2:${mark}`, `shop:${mark}`]) await a[method](key);
+      expect(warnings).toEqual([warning(CODE, '"book:'), warning(CODE, '"shop:')]);
+    });
   });
 
   it.each([
@@ -86,39 +65,21 @@ describe('a key that was built from a wrong value', () => {
   ])('%s draws %i warnings', async (key, count) => {
     const { a, warnings } = await startPair();
     await a.invalidate(key);
-    expect(warnings).toEqual(Array(count).fill(warning(key.includes('[') ? OBJECT : CODE)));
+    expect(warnings).toEqual(Array(count).fill(warning(CODE)));
   });
 
-  it('is reported after many harmless keys and tags', async () => {
+  it('is reported after many harmless tags', async () => {
     const { a, warnings } = await startPair();
-    for (let i = 1; i <= 60; i++)
-      await a.wrap(`${'a'.repeat(i)}_undefined`, () => 1, { tags: [`${'a'.repeat(i)}_undefined`] });
+    for (let i = 1; i <= 60; i++) await a.wrap(`${i}`, () => 1, { tags: [`${'a'.repeat(i)}_undefined`] });
     warnings.length = 0;
-    await a.wrap(`orders:undefined:${{}}`, () => 1);
     await a.invalidate('book:undefined');
-    expect(warnings).toEqual([warning(OBJECT), warning(CODE)]);
-  });
-
-  it('is reported for an object if undefined is muted', async () => {
-    const { warnings, logger } = record();
-    const { caches } = await startCaches(2, node => new GwyhCache(node, { logger }), { mutedWarnings: [CODE] });
-    for (const key of ['book:undefined', `book:${{}}`]) await caches[0].invalidate(key);
-    expect(warnings).toEqual([warning(OBJECT)]);
+    expect(warnings).toEqual([warning(CODE)]);
   });
 
   it('is logged without its secret', async () => {
     const { a, warnings } = await startPair();
     await a.invalidate(`session:${TOKEN}:undefined`);
     expect(warnings).toEqual([expect.not.stringContaining(TOKEN.slice(4))]);
-  });
-
-  it("is ignored in a client's URL, but not in its invalidation", async () => {
-    const { a, warnings } = await startStores();
-    await a.wrap(`/books/${{}}`, () => 1);
-    await a.wrap(`tenant-7:/books/${{}}`, () => 1);
-    expect(warnings).toEqual([]);
-    await a.del('/books/undefined');
-    expect(warnings).toEqual([warning(CODE)]);
   });
 
   it('is noticed in keysOf', async () => {
@@ -132,50 +93,6 @@ describe('a key that was built from a wrong value', () => {
     await app.get(Books).save({ id: 1 });
     await app.get(Books).save({ affected: 1 });
     expect(warnings).toEqual([warning(CODE, '"book:undefined"')]);
-  });
-});
-
-async function startSubclasses(key, size = 1) {
-  class Rows {
-    @GwyhCached({ key })
-    async find(_id) {
-      return this.table;
-    }
-  }
-  class Users extends Rows {
-    table = 'users';
-  }
-  class Orders extends Rows {
-    table = 'orders';
-  }
-  return { Users, Orders, ...(await startApps(size, () => GwyhCacheModule.forRoot(), [Users, Orders])) };
-}
-
-describe('an inherited cached method', () => {
-  const CODE = 'GWYH_CACHE_KEY_INHERITED';
-
-  it.each([0, 10_500])('warns once if two classes read one entry, after %i other calls', async calls => {
-    const { app, Users, Orders, warnings } = await startSubclasses(id => `row:${TOKEN}:${id}`);
-    const [users, orders] = [app.get(Users), app.get(Orders)];
-    for (let i = 0; i < calls; i++) await users.find('other');
-    for (let id = 0; id < (calls === 0 ? 2 : 500); id++) await Promise.all([users.find(id), orders.find(id)]);
-    expect(warnings).toEqual([warning(CODE, '^Users and Orders .*Rows.find')]);
-    expect(warnings[0]).not.toContain(TOKEN);
-  });
-
-  it('does not warn if the key names the table', async () => {
-    const { app, Users, Orders, warnings } = await startSubclasses(function (id) {
-      return `${this.table}:${id}`;
-    });
-    expect([await app.get(Users).find(1), await app.get(Orders).find(1), warnings]).toEqual(['users', 'orders', []]);
-  });
-
-  it('does not warn of two caches, or of two objects of one class', async () => {
-    const { apps, Users, Orders, warnings } = await startSubclasses(id => `row:${id}`, 2);
-    const users = apps[0].get(Users);
-    const proxy = new Proxy(users, { get: (target, name) => (name === 'constructor' ? () => {} : target[name]) });
-    for (const each of [users, proxy, Object.create(users), apps[1].get(Orders)]) await each.find(1);
-    expect(warnings).toEqual([]);
   });
 });
 

@@ -49,12 +49,6 @@ it('"copy" applies to an entry that was loaded without it, and its error rejects
   await expect(a.wrap('other', () => 1, { copy: 1 })).rejects.toThrow(/"copy".*use true, false, or a function/);
 });
 
-it('a key that was built from an object draws a warning', async () => {
-  const { a, warnings } = await startPair();
-  await a.wrap(`list:${{ page: 1 }}`, () => 1);
-  expect(warnings).toEqual([expect.stringContaining('JSON.stringify()')]);
-});
-
 it('with "copy", a later change of the loaded object does not reach the readers', async () => {
   const { a } = await startPair({ copy: structuredClone });
   const entity = { price: 1 };

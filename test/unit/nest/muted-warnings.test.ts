@@ -96,7 +96,7 @@ it('node.logger is the logger that was given', () => {
 
 it('warnOnce() logs each subject once, and at most 50 subjects for a code', () => {
   const { node, calls } = createNode();
-  for (let i = 0; i < 120; i++) logOf(node).warnOnce('GWYH_CACHE_KEY_UNDEFINED', `${i}`, `${i >> 1}`);
+  for (let i = 0; i < 120; i++) logOf(node).warnOnce('GWYH_CACHE_INVALIDATION_SUSPECT', `${i}`, `${i >> 1}`);
   expect(calls.map(([line]) => parseInt(line))).toEqual(Array.from({ length: 50 }, (_, i) => 2 * i));
 });
 

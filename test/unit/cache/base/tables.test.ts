@@ -27,13 +27,8 @@ it.each([
   expect(estimateBytes(value, bytes)).toBe(bytes);
 });
 
-it('an estimate stops at its limit, and leaves out what was counted before', () => {
-  const counted = new Set();
-  expect([estimateBytes([1, 2], 47), ...times(2, () => estimateBytes([shared], 99, counted))]).toEqual([
-    Infinity,
-    64,
-    40,
-  ]);
+it('an estimate stops at its limit', () => {
+  expect(estimateBytes([1, 2], 47)).toBe(Infinity);
 });
 
 describe('a table', () => {

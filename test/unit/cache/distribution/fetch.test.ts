@@ -2,7 +2,6 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Fetch } from '../../../../lib/cache/distribution/fetch.js';
 import { decodePacket } from '../../../../lib/cache/distribution/messages.js';
 import { GwyhCache } from '../../../../lib/cache/index.js';
-import { UNKNOWN_SERVICE } from '../../../../lib/runtime/index.js';
 import { KEYS, startFleet } from '../../../support/nodes/cache-fleet.js';
 import { scriptNode } from '../scripted-node.js';
 
@@ -149,16 +148,13 @@ describe('a miss', () => {
   });
 });
 
-it('a second cache of a node shares nothing, and neither does a replica without a service name', async () => {
-  const { cluster, caches, unsharedOf } = await startFleet({}, [{}, {}]);
+it('a second cache of a node shares nothing', async () => {
+  const { cluster, unsharedOf } = await startFleet({}, [{}, {}]);
   const [node] = cluster.nodes;
   const second = new GwyhCache(node, { distribute: true });
   onTestFinished(() => second.close());
   await cluster.outcome(second.wrap(KEYS[0], () => 1));
-  const instance = vi.spyOn(node, 'instance', 'get').mockReturnValue({ ...node.instance, service: UNKNOWN_SERVICE });
-  await cluster.outcome(caches[0].wrap(KEYS[1], () => 1));
-  instance.mockRestore();
-  expect(await unsharedOf(node)).toEqual({ 'second-cache': 1, 'no-service': 1 });
+  expect(await unsharedOf(node)).toEqual({ 'second-cache': 1 });
 });
 
 it('a replica that has been alone in its zone for a minute says so', async () => {

@@ -86,8 +86,8 @@ it.each([
 
 it("an entry and the home's copy of it count once, and the copy has no tag for its own key", () => {
   const table = new EntryTable({ maxEntries: 9 });
-  for (const slot of ['k', heldSlotOf('/k'), heldSlotOf('/other')])
-    table.set(slot, { tags: ['t', keyTag('/other')], releaseAt: Infinity });
+  table.set('k', { tags: ['t', keyTag('/other')], releaseAt: Infinity });
+  for (const id of ['/k', '/other']) table.set(heldSlotOf(id), { tags: [keyTag(id), 't'], releaseAt: Infinity });
   expect([table.countWithTag('t'), table.peekAll('/k').length, table.peekAll('/other')]).toMatchObject([
     2,
     2,

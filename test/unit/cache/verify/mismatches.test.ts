@@ -15,7 +15,7 @@ describe('a mismatch', () => {
     parts = { node, client, counters: { flushes: 0 }, recent: new RecentInvalidations(clock, 100, 0) };
     parts.recent.sequences.rememberIds();
     results = [];
-    entries = { table: { peek: key => entries[key] }, isFresh: () => true, drop: () => results.push('dropped') };
+    entries = { peek: ({ slot }) => entries[slot], isFresh: () => true, drop: () => results.push('dropped') };
     mismatches = new Mismatches(parts, entries, {
       count: (_, result, checks = 1) => results.push(`${checks} ${result}`),
       reportFinding: (_, evidence) => results.push(evidence),

@@ -166,7 +166,7 @@ describe('the values of a transaction', () => {
       ['d', 0],
     ])
       pending.add(id, { bytes, tags: [] });
-    expect([outcomes, pending.get('a').bytes, pending.get('invalid')]).toEqual([
+    expect([outcomes, pending.get({ id: 'a' }).bytes, pending.get({ id: 'invalid' })]).toEqual([
       ['b discarded', 'd discarded'],
       8,
       undefined,

@@ -1,0 +1,298 @@
+import { Controller } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { createCache } from 'cache-manager';
+import { Keyv } from 'keyv';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { GwyhCache, GwyhCached, GwyhCacheModule, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhModule } from '../../../lib/index.js';
+import { createTestCluster } from '../../../lib/testing/index.js';
+import { startCaches, startLoad, startPair } from '../../support/nodes/cache-cluster.js';
+import { KEYS, startFleet } from '../../support/nodes/cache-fleet.js';
+
+async function start(metadata, { size = 1, ...options } = {}) {
+  const warnings = [];
+  const logger = { log() {}, warn: line => warnings.push(line), error: line => warnings.push(line) };
+  const imports = () => [GwyhModule.forRoot({ logger, service: 'shop' }), GwyhCacheModule.forRoot(options)];
+  const cluster = await createTestCluster(size, () =>
+    Test.createTestingModule({ imports: imports(), ...metadata }).compile(),
+  );
+  onTestFinished(() => cluster.close());
+  await cluster.settle();
+  const caches = cluster.apps.map(app => app.get(GwyhCache));
+  const loads = () => caches.reduce((sum, cache) => sum + cache.stats().loads, 0);
+  return { cluster, warnings, loads, caches, cache: caches[0], apps: cluster.apps, app: cluster.apps[0] };
+}
+
+const key = id => `user:${id}`;
+
+class Users {
+  @GwyhCached({ key })
+  async findForLogin(_id) {
+    return 'login';
+  }
+
+  @GwyhCached({ key })
+  async findProfile(_id) {
+    return 'profile';
+  }
+
+  @GwyhCached({ key })
+  async findLabel(id) {
+    return `label of ${await this.findProfile(id)}`;
+  }
+}
+
+class Rows {
+  @GwyhCached({ key })
+  async find(_id) {
+    return this.table;
+  }
+}
+class Orders extends Rows {
+  table = 'orders';
+}
+class Invoices extends Rows {
+  table = 'invoices';
+}
+
+/** Its classes share their name. */
+function mixin(table) {
+  @Controller()
+  class Host extends Rows {
+    table = table;
+  }
+  return Host;
+}
+
+describe('methods with one key', () => {
+  const readAll = (app, id) => [
+    app.get(Users).findForLogin(id),
+    app.get(Users).findProfile(id),
+    app.get(Users).findLabel(id),
+    app.get(Orders).find(id),
+    app.get(Invoices).find(id),
+  ];
+  const VALUES = ['login', 'profile', 'label of profile', 'orders', 'invoices'];
+  const providers = [Users, Orders, Invoices];
+
+  it.each([
+    [false, 15],
+    [true, 5],
+  ])('each have their own entry, until the key is invalidated (distribute: %s)', async (distribute, loadsOfKey) => {
+    const options = { size: 3, distribute, commitLagMs: 0 };
+    const { apps, caches, cluster, loads, warnings } = await start({ providers }, options);
+    async function readEverywhere() {
+      for (const app of [...apps, ...apps]) {
+        expect(await Promise.all(readAll(app, 7))).toEqual(VALUES);
+        await cluster.settle();
+      }
+    }
+    await readEverywhere();
+    expect(loads()).toBe(loadsOfKey);
+    await caches[1].invalidate('user:7');
+    await cluster.settle();
+    expect(caches.map(cache => cache.stats().entries)).toEqual([0, 0, 0]);
+    await readEverywhere();
+    expect([loads(), warnings]).toEqual([2 * loadsOfKey, []]);
+  });
+
+  it('store nothing that an invalidation of the key has overtaken', async () => {
+    const { app, cache } = await start({ providers });
+    await Promise.all([...readAll(app, 7), cache.invalidate('user:7')]);
+    expect(cache.has('user:7')).toBe(false);
+  });
+
+  it('keep their values apart in a transaction, and after its commit', async () => {
+    const { app, cache, loads } = await start({ providers });
+    const read = () => Promise.all(readAll(app, 7));
+    expect([...(await cache.transaction(async () => [await read(), await read()])), await read()]).toEqual(
+      Array(3).fill(VALUES),
+    );
+    expect(loads()).toBe(5);
+  });
+
+  it('are seen by has() and wrap(), also once the first entry has gone', async () => {
+    class Tagged {
+      @GwyhCached({ key, tags: ['first'] })
+      async find(_id) {
+        return 'tagged';
+      }
+    }
+    const { app, cache } = await start({ providers: [Tagged, Users] });
+    await app.get(Tagged).find(7);
+    await app.get(Users).findProfile(7);
+    await cache.invalidateTag('first');
+    expect([cache.has('user:7'), await cache.wrap('user:7', () => 'own')]).toEqual([true, 'profile']);
+    expect(await app.get(Tagged).find(7)).toBe('tagged');
+  });
+
+  it.each([false, true])('hit an entry of wrap() (distribute: %s)', async distribute => {
+    const { apps, caches, cluster } = await start({ providers }, { size: 2, distribute });
+    for (const cache of caches) await cache.wrap('user:7', () => 'warmed').then(() => cluster.settle());
+    expect(await Promise.all(readAll(apps[1], 7))).toEqual(Array(5).fill('warmed'));
+  });
+
+  it.each(['providers', 'controllers'])('stay on their instance if two %s share a name', async kind => {
+    const [Books, Films] = [mixin('books'), mixin('films')];
+    const { apps, cluster, warnings } = await start({ [kind]: [Books, Films] }, { size: 2, distribute: true });
+    await apps[0].get(Books).find(7);
+    await cluster.settle();
+    expect([await apps[1].get(Films).find(7), await apps[1].get(Books).find(7)]).toEqual(['films', 'books']);
+    expect(warnings).toEqual(Array(2).fill(expect.stringContaining('(reason: same-name)')));
+  });
+
+  it('share an entry among the objects of one class', async () => {
+    const { app, loads } = await start({ providers });
+    const orders = app.get(Orders);
+    const proxy = new Proxy(orders, { get: (target, name) => (name === 'constructor' ? () => {} : target[name]) });
+    for (const each of [orders, proxy, Object.create(orders)]) await each.find(1);
+    expect(loads()).toBe(1);
+  });
+});
+
+describe('a key that cannot tell two calls apart', () => {
+  const notCached = cause => [
+    expect.stringMatching(new RegExp(`${cause}.*reason: key.*default.*key: \\(\\) => 'all'`)),
+  ];
+
+  it.each([
+    ['the key contains "undefined"', (cache, user, load) => cache.wrap(`orders:${user.id}`, load)],
+    ['the key contains "\\[object Object\\]"', (cache, user, load) => cache.wrap(`orders:${user}`, load)],
+    ['the namespace contains', (cache, user, load) => cache.namespace(`${user.id}`).namespace('a').wrap('b', load)],
+  ])('is neither cached nor shared if %s', async (cause, read) => {
+    const { a, warnings } = await startPair();
+    const visit = sub => read(a, { sub }, async () => sub);
+    const inTransaction = () => a.transaction(async () => [await visit(4), await visit(5)]);
+    const values = [...(await Promise.all([visit(1), visit(2)])), await visit(3), ...(await inTransaction())];
+    expect([values, warnings]).toEqual([[1, 2, 3, 4, 5], notCached(cause)]);
+  });
+
+  it.each([
+    ['orders:undefined', false],
+    [`orders:${{}}`, false],
+    ['tenant-undefined:/orders', false],
+    ['/orders?page=undefined', true],
+    [`tenant-7:/orders/${{}}`, true],
+  ])('%s is stored in the Keyv store: %s', async (name, isStored) => {
+    const warnings = [];
+    const logger = { warn: line => warnings.push(line) };
+    const { caches } = await startCaches(2, node =>
+      createCache({ stores: [new Keyv(new GwyhKeyvStore(node, { logger }))] }),
+    );
+    const values = [await caches[0].wrap(name, () => 1), await caches[0].wrap(name, () => 2)];
+    expect([values, warnings]).toEqual(isStored ? [[1, 1], []] : [[1, 2], notCached('the key contains')]);
+  });
+
+  class Lists {
+    calls = 0;
+
+    @GwyhCached({ key: (shop, filter) => `list:${shop.id}:${filter}` })
+    async list(_shop, _filter, _manager) {
+      return ++this.calls;
+    }
+
+    @GwyhCached({ key: (page = 1, sort = 'name,(id', filter) => `page:${page}:${sort}:${filter?.text}` })
+    async page(_page, _sort, _filter) {
+      return ++this.calls;
+    }
+
+    @GwyhCached({ key: 'fixed' })
+    async fixed(_page = 1) {
+      return ++this.calls;
+    }
+
+    @GwyhCached({ key: 'parameterless' })
+    async parameterless() {
+      return ++this.calls;
+    }
+
+    @GwyhCached({ key: () => 'all' })
+    async all(_manager) {
+      return ++this.calls;
+    }
+  }
+
+  it.each([
+    ['an omitted filter', true, lists => lists.list({ id: 1 })],
+    ['an omitted filter after a default', true, lists => lists.page()],
+    ['a missing id beside an omitted filter', false, lists => lists.list({})],
+    ['a missing id beside an argument that the key does not take', false, lists => lists.list({}, 'red', undefined)],
+    ['a missing field beside parameters with defaults', false, lists => lists.page(undefined, undefined, {})],
+    ['a fixed key without arguments', true, lists => lists.fixed(undefined)],
+    ['a fixed key with an argument', false, lists => lists.fixed(2)],
+    ['arguments for a method that takes none', true, lists => lists.parameterless({ context: 1 })],
+    ['a function that ignores the arguments', true, lists => lists.all({})],
+  ])('%s is cached: %s', async (_name, isCached, call) => {
+    const { app, warnings } = await start({ providers: [Lists] });
+    const values = [await call(app.get(Lists)), await call(app.get(Lists))];
+    expect([values, warnings]).toEqual(isCached ? [[1, 1], []] : [[1, 2], notCached('because the key')]);
+  });
+
+  it('does not get the entry of a call that has the same text for a good reason', async () => {
+    const { app } = await start({ providers: [Lists] });
+    const lists = app.get(Lists);
+    const good = [await lists.list({ id: 1 }), await lists.fixed()];
+    expect([...good, await lists.list({ id: 1 }, 'undefined'), await lists.fixed(2)]).toEqual([1, 2, 3, 4]);
+  });
+
+  it('draws one warning for each method, also if its arguments follow an underscore', async () => {
+    const { a, warnings } = await startPair();
+    for (const name of ['products_tea_undefined', 'products_milk_undefined', `orders_${{}}`])
+      await a.wrap(name, () => 1);
+    expect(warnings).toEqual([expect.stringContaining('"products_'), expect.stringContaining('"orders_')]);
+  });
+});
+
+describe('a tag that only the second reader names', () => {
+  const tags = ['labels', 'datasets'];
+
+  it.each([
+    ['outside a transaction', (_cache, work) => work()],
+    ['within a transaction', (cache, work) => cache.transaction(work)],
+  ])('costs no load until it is invalidated, %s', async (_name, run) => {
+    const { a, b, settle } = await startPair({ commitLagMs: 0 });
+    let version = 0;
+    const read = names => a.wrap('k', () => ++version, { tags: names });
+    const values = await run(a, async () => {
+      const before = [await read(['labels']), await read(tags)];
+      await b.invalidateTag('other');
+      await settle();
+      before.push(await read(tags));
+      // The transaction's scope belongs to the node of `a`.
+      await b.invalidateTag('datasets');
+      await settle();
+      return [...before, await read(tags)];
+    });
+    expect(values).toEqual([1, 1, 1, 2]);
+  });
+
+  it('keeps that reader from a load that began before its invalidation', async () => {
+    const { a } = await startPair();
+    const end = await startLoad(a, 'k');
+    await a.invalidateTag('datasets');
+    const second = a.wrap('k', () => 'new', { tags });
+    expect([await end('old'), await second]).toEqual(['old', 'new']);
+  });
+
+  it('keeps that reader from an older value that the first one has fetched since', async () => {
+    const { cluster, caches } = await startFleet({ commitLagMs: 0 });
+    const [a, b] = caches;
+    await cluster.outcome(a.wrap(KEYS[0], () => 'old'));
+    await cluster.pass(50);
+    await a.invalidateTag('datasets');
+    await cluster.pass(50);
+    expect(await cluster.outcome(b.wrap(KEYS[0], () => 'unused'))).toBe('old');
+    expect(await cluster.outcome(b.wrap(KEYS[0], () => 'new', { tags }))).toBe('new');
+  });
+
+  it('gives that reader the recheck after a late commit', async () => {
+    const { a, deployment } = await startPair();
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => vi.useRealTimers());
+    await a.invalidateTag('datasets');
+    await a.wrap('k', () => 'before the commit');
+    vi.advanceTimersByTime(1_000);
+    await deployment.pass(1_000);
+    expect(await a.wrap('k', () => 'committed', { tags })).toBe('committed');
+  });
+});
