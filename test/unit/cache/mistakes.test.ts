@@ -3,7 +3,7 @@ import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { GwyhCache, GwyhCached, GwyhCacheModule, GwyhInvalidates, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhCacheModule, GwyhInvalidates, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { createTestCluster } from '../../../lib/testing/index.js';
 import { startCaches, startPair } from '../../support/nodes/cache-cluster.js';

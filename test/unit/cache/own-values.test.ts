@@ -150,11 +150,9 @@ describe('methods with one key', () => {
   });
 });
 
-describe('a key that cannot tell two calls apart', () => {
-  const notCached = cause => [
-    expect.stringMatching(new RegExp(`${cause}.*reason: key.*default.*key: \\(\\) => 'all'`)),
-  ];
+const notCached = cause => [expect.stringMatching(new RegExp(`${cause}.*reason: key.*default.*key: \\(\\) => 'all'`))];
 
+describe('a key that cannot tell two calls apart', () => {
   it.each([
     ['the key contains "undefined"', (cache, user, load) => cache.wrap(`orders:${user.id}`, load)],
     ['the key contains "\\[object Object\\]"', (cache, user, load) => cache.wrap(`orders:${user}`, load)],
