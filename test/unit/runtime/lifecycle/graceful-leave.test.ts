@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
 import { leaveGracefully } from '../../../../lib/runtime/lifecycle/graceful-leave.js';
 
 /**
@@ -54,6 +55,7 @@ async function leave({ closeTimeoutMs = 2_000, peerCount = 0, ...script } = {}) 
     {
       settings: { network: { now: () => now, schedule }, closeTimeoutMs },
       queue: { countBroadcasts: () => read('queued') },
+      shutdown: new ShutdownState(closeTimeoutMs),
     },
     { engine, pump: { drain: step('send') }, socket: { queuedBytes: script.queuedBytes ?? 0 }, messaging: { events } },
   );

@@ -20,7 +20,7 @@ function create(isOrderedByDefault = true) {
     preambles,
     { channel: () => ({ add }), isChannelOpen: () => listeners.size > 0 },
     missed,
-    { emitted: () => meter, addHandler },
+    { emittedAs: () => meter, addHandler },
     async () => undefined,
     () => withdraw,
   );
