@@ -76,7 +76,7 @@ it('exports the start in seconds, only drops as drops, and nothing of a cache or
   for (const name of ['cache_behind', 'cache_entries', 'emits_failed_total']) expect(await read(name)).toEqual([]);
 });
 
-it("exports a cache's state and reasons, and no figure of an option that it lacks", async () => {
+it("exports a cache's state, reasons and size", async () => {
   const { node, read } = setUp();
   const cache = new GwyhCache(node);
   const bus = InvalidationBus.find(node);
@@ -92,7 +92,7 @@ it("exports a cache's state and reasons, and no figure of an option that it lack
   expect(await read('cache_flushes_by_reason_total')).toEqual(['cache=GwyhCache reason=gap 2']);
   expect(await read('cache_invalidations_sent_total')).toEqual(['cache=GwyhCache 3']);
   expect(await read('cache_invalidations_received_total')).toEqual(['cache=GwyhCache 4']);
-  expect([await read('cache_entries'), await read('cache_bytes')]).toEqual([['cache=GwyhCache 0'], []]);
+  for (const name of ['cache_entries', 'cache_bytes']) expect(await read(name)).toEqual(['cache=GwyhCache 0']);
   cache.close();
 });
 
