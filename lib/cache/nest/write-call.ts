@@ -1,5 +1,6 @@
 import { beginWrite, invalidateNulls, type Names } from '../api/cache-namespace.js';
 import { type InvalidateSettings, parseStrings } from '../base/cache-options.js';
+import { findMark } from '../base/name-check.js';
 import type { Call, Method } from './method-decoration.js';
 
 type Source = readonly string[] | Method | undefined;
@@ -80,7 +81,7 @@ function namesOf(source: Source, option: string, call: Call): readonly string[] 
 function namesAfterChange(source: Source, call: Call): readonly string[] {
   if (typeof source !== 'function') return [];
   try {
-    return namesOf(source, 'keys()', call).filter(name => !name.includes('undefined'));
+    return namesOf(source, 'keys()', call).filter(name => findMark(name) === undefined);
   } catch {
     return [];
   }

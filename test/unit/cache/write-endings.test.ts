@@ -51,6 +51,14 @@ describe('keys', () => {
   });
 });
 
+it('a new key counts if "undefined" only begins one of its words', async () => {
+  const { fill, write, held } = await start({ keys: entity => [`slug:${entity.slug}`] });
+  await fill({ 'slug:undefinedness': null });
+  expect(held('slug:undefinedness')).toHaveLength(1);
+  await write(entity => (entity.slug = 'undefinedness'), { slug: 'old' });
+  expect(held('slug:undefinedness')).toEqual([]);
+});
+
 it('tags are computed again after the method', async () => {
   const { cache, write, held } = await start({ tags: entity => [`shop:${entity.shop}`] });
   for (const shop of [1, 2, 3]) await cache.wrap(`list:${shop}`, () => [], { tags: [`shop:${shop}`] });
