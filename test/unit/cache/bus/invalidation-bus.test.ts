@@ -260,6 +260,10 @@ describe('a tool', () => {
       { kind: 'tag', id: '4:shop' },
       { kind: 'clear', namespace: ['shop'] },
     ],
+    [
+      { kind: 'tag', id: '4:shop!null' },
+      { kind: 'nulls', namespace: ['shop'] },
+    ],
     [ALL, { kind: 'clear', namespace: [] }],
   ])('sees %j as %j', (invalidation, expected) => {
     const seen = [];
