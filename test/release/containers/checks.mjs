@@ -11,6 +11,8 @@ import { MEMORY_BYTES, prepare, REPLICAS, replicas, startReplica, stopReplica } 
 const ARRIVAL_MS = 5_000;
 /** docs/guarantees.md promises about 45 s. */
 const CRASH_EXPIRY_MS = 60_000;
+/** A product that nobody invalidates, so that no recheck loads it again. */
+const UNCHANGED = 'coffee';
 
 const image = await prepare();
 const [first, second] = Array.from({ length: REPLICAS }, () => startReplica(image));
@@ -55,11 +57,12 @@ test('a script runs beside the application, and its invalidation reaches both re
 });
 
 test('a replica stops gracefully, and the other keeps its cache', async () => {
-  await fillCache(second);
+  writeFileSync('prices.json', JSON.stringify({ tea: 2, [UNCHANGED]: 7 }));
+  await fillCache(second, UNCHANGED);
   // Nest raises the signal again after its shutdown hooks.
   assert.equal(await stopReplica(first), 143);
   await untilLogged(second, stateOf(first, 'left'));
-  assert.deepEqual(await read(second), { price: 2, cached: true });
+  assert.deepEqual(await read(second, UNCHANGED), { price: 7, cached: true });
   assert.deepEqual(warningsIn(first.log + second.log), []);
 });
 
@@ -67,30 +70,30 @@ test('a replica is killed between a write and its invalidation, and the stale pr
   const third = startReplica(image);
   await untilJoined(second, third);
   await checkInvalidation(() => change(third, 3), 3, [second]);
-  await fillCache(second);
-  writeFileSync('prices.json', JSON.stringify({ tea: 4 }));
+  await fillCache(second, UNCHANGED);
+  writeFileSync('prices.json', JSON.stringify({ tea: 3, [UNCHANGED]: 8 }));
   assert.equal(await third.kill('KILL'), 137);
-  assert.deepEqual(await read(second), { price: 3, cached: true });
-  await eventually(async () => assert.equal((await read(second)).price, 4), CRASH_EXPIRY_MS);
+  assert.deepEqual(await read(second, UNCHANGED), { price: 7, cached: true });
+  await eventually(async () => assert.equal((await read(second, UNCHANGED)).price, 8), CRASH_EXPIRY_MS);
   await untilLogged(second, stateOf(third, 'down'));
 });
 
-async function request({ address }, options) {
-  const response = await fetch(`http://${address}:3000/prices/tea`, options);
+async function request({ address }, product, options) {
+  const response = await fetch(`http://${address}:3000/prices/${product}`, options);
   assert.equal(response.status, 200);
   return response.json();
 }
 
-function read(replica) {
-  return request(replica);
+function read(replica, product = 'tea') {
+  return request(replica, product);
 }
 
 function change(replica, price) {
-  return request(replica, { method: 'PUT', body: new URLSearchParams({ price }) });
+  return request(replica, 'tea', { method: 'PUT', body: new URLSearchParams({ price }) });
 }
 
-function fillCache(replica) {
-  return eventually(async () => assert.equal((await read(replica)).cached, true));
+function fillCache(replica, product) {
+  return eventually(async () => assert.equal((await read(replica, product)).cached, true));
 }
 
 function stateOf({ address }, state) {

@@ -10,7 +10,11 @@ Object.assign(process.env, {
   GWYH_CLUSTER: 'production',
   GWYH_PEERS: '127.0.0.1:3000,127.0.0.1:3001',
 });
-const { instances, reports } = await startShop({ OBSERVE_APP_KEY: 'test', OBSERVE_APP_SECRET: 'test' });
+const { instances, reports } = await startShop({
+  GWYH_SERVICE: 'shop',
+  OBSERVE_APP_KEY: 'test',
+  OBSERVE_APP_SECRET: 'test',
+});
 const [a, b] = instances;
 
 async function call({ url }, method, path) {

@@ -39,13 +39,10 @@ function writeGuideFiles() {
   const revive = 'revive: plain => Object.assign(new Product(), plain)';
   replaceInFile(join(source, 'products.service.ts'), '@GwyhCached({ key: (id', `@GwyhCached({ ${revive}, key: (id`);
   const edit = (before, after) => replaceInFile(join(source, 'app.module.ts'), before, after);
-  edit('@Module', "import { DataSource } from 'typeorm';\nimport { ShopModule } from './shop.module.js';\n@Module");
+  edit('@Module', "import { ShopModule } from './shop.module.js';\n@Module");
   edit('imports: [', 'imports: [ShopModule,');
   edit('GwyhModule.forRoot()', 'GwyhModule.forRoot({ requests: true })');
-  edit(
-    'GwyhCacheModule.forRoot({',
-    'GwyhCacheModule.forRoot({ transactions: [DataSource], verify: 0.5, partitionTtlMs: 5_000, distribute: true,',
-  );
+  edit('GwyhCacheModule.forRoot({', 'GwyhCacheModule.forRoot({ verify: 0.5, distribute: true,');
 }
 
 /** In a network namespace, the default ports are free, and no telemetry can leave the machine. */

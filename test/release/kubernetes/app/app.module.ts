@@ -24,9 +24,7 @@ setInterval(() => {}, 60_000);
     GwyhModule.forRoot({ requests: true, expectedGroups: { billing: ['invoice.due'] } }),
     GwyhCacheModule.forRoot({
       ttlMs: '5m',
-      commitLagMs: '16s',
       verify: 0.01,
-      partitionTtlMs: '10s',
       distribute: true,
       distributeAcrossZones: true,
     }),
