@@ -5,10 +5,19 @@ export function byId<Type extends HTMLElement>(id: string): Type {
 /** Control characters other than white space, and the characters that reorder text. */
 const UNSAFE = /(?!\s)\p{Cc}|\p{Bidi_Control}/gu;
 
-/** The only way that remote text enters the document. Unchanged text keeps its selection and is not announced again. */
+/** Remote text enters the document only through `setText()` and `setTitle()`. */
+function escapeControls(text: string): string {
+  return text.replace(UNSAFE, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** Unchanged text keeps its selection and is not announced again. */
 export function setText(element: Element, raw: string): void {
-  const text = raw.replace(UNSAFE, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  const text = escapeControls(raw);
   if (element.textContent !== text) element.textContent = text;
+}
+
+export function setTitle(element: HTMLElement, raw: string): void {
+  element.title = escapeControls(raw);
 }
 
 /** Gives the parent one child per key. Existing children are reused, so that they keep the focus. */

@@ -1,5 +1,5 @@
 import type { Problem } from '../snapshot.js';
-import { setChildren } from './elements.js';
+import { setChildren, setTitle } from './elements.js';
 import { shorten } from './format.js';
 
 const MARKS = { ok: 'up', warn: 'suspect', fail: 'down', unknown: 'unknown' };
@@ -9,7 +9,7 @@ export type Level = Problem['level'] | 'ok' | 'unknown';
 /** The first two cells are a name and a state. */
 export function drawRow(row: HTMLElement, [name, ...texts]: readonly string[], level: Level = 'ok'): HTMLElement[] {
   const cells = setChildren(row, 'td', [shorten(name, 20), ...texts]);
-  cells[0].title = name;
+  setTitle(cells[0], name);
   cells[1].dataset.state = MARKS[level];
   row.dataset.level = level;
   return cells;

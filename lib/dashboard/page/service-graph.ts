@@ -1,6 +1,6 @@
 import type { ChartedCache, ChartedService, FlowView } from '../snapshot.js';
 import { drawChart } from './chart.js';
-import { byId, fillFrom, setChildren, setText, syncChildren } from './elements.js';
+import { byId, fillFrom, setChildren, setText, setTitle, syncChildren } from './elements.js';
 import { formatCache, formatTraffic, plural, shorten } from './format.js';
 import { BOX, type GraphLayout, LABEL, layOutGraph, type Size } from './graph-layout.js';
 import type { Point } from './layout.js';
@@ -59,7 +59,7 @@ export function drawGraph(
     arrows[i].setAttribute('d', layout.edges[i].path);
     arrows[i].style.strokeWidth = `${Math.min(4, 1.25 + 0.6 * Math.log10(1 + figures.perSecond))}px`;
     label.className = classes;
-    label.title = `${from} → ${to}: ${patterns.join(', ')}`;
+    setTitle(label, `${from} → ${to}: ${patterns.join(', ')}`);
     place(label, layout.edges[i].label, LABEL);
     const subject = patterns.length === 1 ? shorten(patterns[0], 17) : plural(patterns.length, 'pattern');
     setChildren(label, 'span', [subject, ...formatTraffic(figures)]);
@@ -94,7 +94,7 @@ function drawBox(box: HTMLElement, service: ChartedService, caches: readonly Cha
   drawProblems(problem, 'span', problems);
   drawChart(chart, history, 'perSecond');
   box.dataset.level = problems[0]?.level ?? 'ok';
-  box.title = [name, ...problems.map(({ text }) => text)].join('\n');
+  setTitle(box, [name, ...problems.map(({ text }) => text)].join('\n'));
 }
 
 function place({ style }: HTMLElement, { x, y }: Point, { width, height }: Size): void {

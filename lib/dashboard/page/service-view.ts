@@ -1,6 +1,6 @@
 import type { ChartedCache, ChartedService, DeliveryView, PatternView, ServiceFigures, Snapshot } from '../snapshot.js';
 import { type Chart, drawCharts } from './chart.js';
-import { byId, fillFrom, onRowSelected, setChildren, setText, syncChildren } from './elements.js';
+import { byId, fillFrom, onRowSelected, setChildren, setText, setTitle, syncChildren } from './elements.js';
 import { formatAge, formatCache, formatMs, formatNumber, formatRatio, plural } from './format.js';
 import { drawProblems } from './problems.js';
 import { drawRow, markSelected } from './rows.js';
@@ -133,7 +133,7 @@ function drawReplicas(service: ChartedService | undefined): void {
     const problem = replicas[i].problem ?? replicas[i].cacheProblem;
     const numbers = [formatNumber(figures?.perSecond), formatRatio(figures?.errorRatio), formatNumber(figures?.open)];
     const cells = drawRow(row, [name, problem?.text ?? 'ok', ...numbers, formatMs(figures?.meanMs)], problem?.level);
-    cells[0].title = [name, zone, version ?? [], id].flat().join('\n');
+    setTitle(cells[0], [name, zone, version ?? [], id].flat().join('\n'));
     cells[5].style.setProperty('--bar', `${(100 * (figures?.meanMs ?? 0)) / (slowestMs || 1)}%`);
   });
 }
