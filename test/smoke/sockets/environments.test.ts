@@ -78,9 +78,11 @@ it('nodes with default settings meet only those of their own test worker', async
     { JEST_WORKER_ID: '1', npm_package_name: office },
     { VITEST_WORKER_ID: '1', npm_package_name: shop },
     { VITEST_WORKER_ID: '2', npm_package_name: shop },
+    { NODE_TEST_WORKER_ID: '1', npm_package_name: shop },
   ];
   const pairs = workers.map(variables => {
-    for (const name of ['JEST_WORKER_ID', 'VITEST_WORKER_ID', 'npm_package_name']) vi.stubEnv(name, variables[name]);
+    for (const name of ['JEST_WORKER_ID', 'VITEST_WORKER_ID', 'NODE_TEST_WORKER_ID', 'npm_package_name'])
+      vi.stubEnv(name, variables[name]);
     return [createNode(), createNode()];
   });
   await Promise.all(pairs.map(async ([first, second]) => first.start().then(() => second.ready())));
