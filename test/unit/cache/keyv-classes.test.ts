@@ -90,6 +90,6 @@ describe.each([
     await a.set('documents', [new Document()]);
     await a.set('accounts', [new Document(), new Account()]);
     expect([await a.get('documents'), await a.get('accounts')]).toStrictEqual([[{ name: 'a' }], undefined]);
-    expect(warnings).toEqual([expect.stringMatching(/is not cached.*"Document".*uncopyable/)]);
+    expect(warnings).toEqual([expect.stringMatching(/accounts" is not cached.*"Document".*uncopyable/)]);
   });
 });

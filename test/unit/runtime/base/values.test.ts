@@ -63,6 +63,8 @@ describe('a key in a log', () => {
     ['code:4938', 'code:'],
     ['48151:cart:1', '…:cart:'],
     ['user-alice', 'user-'],
+    ['keyv:user:alice', 'keyv:user:'],
+    ['keyv:alice@example.com', ''],
     ['findById:alice:7', 'findById:'],
     ['/users?email=alice@example.com', '/users?'],
     ['alice.miller@example.com', ''],
