@@ -27,7 +27,7 @@ const exported = new Set(files.flatMap(exportsOf));
 function typesIn(node: ts.Node): ts.Symbol[] {
   if (ts.isTypeAliasDeclaration(node)) return [];
   if (ts.isClassElement(node) && ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Protected) return [];
-  // Only Nest calls it. Release 0.2.0 published it, so it cannot be internal.
+  // Only Nest calls it.
   if (ts.isConstructorDeclaration(node) && node.parent.name?.text === 'GwyhModule') return [];
   const symbol = ts.isTypeReferenceNode(node) ? checker.getSymbolAtLocation(node.typeName) : undefined;
   const found = symbol && !(symbol.flags & ts.SymbolFlags.TypeParameter) ? [resolve(symbol)] : [];

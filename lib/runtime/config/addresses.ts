@@ -47,9 +47,9 @@ function parseList<Entry>(value: unknown, source: string, parse: (entry: unknown
 }
 
 function parseSeed(value: unknown, source: string): Seed {
-  const service = typeof value === 'string' ? /^["']?srv:(?:\/\/)?(.*?)["']?$/i.exec(unquote(value))?.[1] : undefined;
+  const service = typeof value === 'string' ? /^srv:(.*)$/i.exec(unquote(value))?.[1] : undefined;
   // "srv:7000" is a host named "srv".
-  if (service === undefined || /^\d+(?:\/udp)?$/i.test(service)) return parsePeer(value, source);
+  if (service === undefined || /^\d+$/.test(service)) return parsePeer(value, source);
   if (/^[\w-]+(?:\.[\w-]+)*\.?$/.test(service))
     return { name: `srv:${service}`, list: (network, signal) => listSrv(service, network, signal) };
   throw new GwyhOptionsError(source, value, 'use a DNS name without a port, such as "srv:_gossip._udp.example.com".');
@@ -60,10 +60,7 @@ function parsePeer(value: unknown, source: string): HostPort {
 }
 
 function splitAddresses(text: string): unknown[] {
-  const list = unquote(text);
-  const startsWithIPv6 = isIP(/^\[(.*?)\]/.exec(list)?.[1] ?? '') === 6;
-  // YAML and Helm print lists as [a, b] and [a b].
-  const entries = parseJsonArray(text) ?? (startsWithIPv6 ? list : list.replace(/^\[(.*)\]$/s, '$1')).split(/[\s,;]+/);
+  const entries = parseJsonArray(text) ?? unquote(text).split(/[\s,;]+/);
   return entries.filter(entry => entry !== '');
 }
 
@@ -71,10 +68,7 @@ function parseAddress(value: unknown, source: string, minPort: number, defaultHo
   const invalid = (fix: string): Error => new GwyhOptionsError(source, value, fix);
   if (typeof value !== 'string') throw invalid(ADDRESS_FIX);
   let text = unquote(value)
-    // Splitting a quoted list leaves unpaired quotes.
-    .replace(/^["']|["']$/g, '')
-    .replace(/^udp[46]?:\/\/(.*?)\/?$/i, '$1')
-    .replace(/\/udp$/i, '')
+    .replace(/^udp:\/\//i, '')
     .replace(/^localhost(?=:|$)/i, 'localhost')
     .replace(/^(?=:\d+$)/, defaultHost);
   if (text.includes('://')) throw invalid('the transport uses UDP. Use "host:port" or "udp://host:port".');

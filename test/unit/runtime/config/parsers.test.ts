@@ -121,7 +121,7 @@ describe('addresses', () => {
 
   it.each([
     ['srv:_gossip._udp.shop.test', { name: 'srv:_gossip._udp.shop.test' }],
-    ['"SRV://shop.test"', { name: 'srv:shop.test' }],
+    ['"SRV:shop.test"', { name: 'srv:shop.test' }],
     ['srv:7000', { host: 'srv', port: 7_000 }],
     [':7000', { host: '127.0.0.1', port: 7_000 }],
   ])('read the peer %s', (text, seed) => {

@@ -111,7 +111,7 @@ describe('a peers function', () => {
 });
 
 describe('an srv: name', () => {
-  it.each(['srv:_g._udp.test', 'SRV://_g._udp.test', '"srv:_g._udp.test"'])('can be written %s', text => {
+  it.each(['srv:_g._udp.test', 'SRV:_g._udp.test', '"srv:_g._udp.test"'])('can be written %s', text => {
     expect(parsePeers(`${text},srv:7000`, 'peers')).toMatchObject([
       { name: 'srv:_g._udp.test' },
       { host: 'srv', port: 7000 },
