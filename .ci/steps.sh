@@ -97,7 +97,6 @@ conclude() {
   return 1
 }
 
-# Takes the major versions of Node.js to install. Most steps run on the last one.
 install_programs() {
   apt-get update --quiet
   hash chromium nft ip 2> /dev/null || apt-get install --quiet --yes --no-install-recommends chromium nftables iproute2
@@ -105,12 +104,7 @@ install_programs() {
   cd "$scratch"
   apt-get download -qq nats-server redis-server redis-tools libatomic1 libjemalloc2 liblzf1
   for package in *.deb; do dpkg-deb --extract "$package" debian; done
-  for major in "$@"; do
-    micromamba create --quiet --yes --prefix "$scratch/node/$major" --channel conda-forge "nodejs=$major"
-  done
   hash initdb postgres pg_isready 2> /dev/null || install_postgres
-  mkdir newest
-  ln -s "$scratch/node/$major/bin/node" newest/node
 }
 install_postgres() {
   micromamba create --quiet --yes --prefix "$scratch/postgres" --channel conda-forge postgresql=17
@@ -118,9 +112,10 @@ install_postgres() {
   chmod a+x "$scratch"
 }
 export PATH="$PATH:$scratch/debian/usr/bin:$scratch/debian/usr/sbin:$scratch/postgres/bin"
+# Processes start sooner with it.
+export NODE_COMPILE_CACHE="$scratch/compile-cache"
 
-# Command prefixes. Node.js 24 starts processes sooner, thanks to its compile cache.
-newest=(env PATH="$scratch/newest:$PATH" NODE_COMPILE_CACHE="$scratch/compile-cache")
+# Command prefixes.
 # For steps that download nothing. Loading extra certificates can cost each process a tenth of a second.
 offline=(env --unset NODE_EXTRA_CA_CERTS)
 # For steps that only compute. Linux runs them only on a core that nothing else wants, so they delay no other step.

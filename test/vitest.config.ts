@@ -1,14 +1,13 @@
-import nodeModule from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { heapFlags } from './support/heap-flags.js';
 
 /** With forward slashes on Windows too, like Vite's module ids. */
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url)).replaceAll('\\', '/');
-const startsWith = (text: string) => new RegExp(`^${text.replace(/\W/g, '\\$&')}`);
+const startsWith = (text: string) => new RegExp(`^${RegExp.escape(text)}`);
 
-/** Node.js runs the source faster than Vitest does. It can from 22.15 on. Child processes would inherit the flags. */
-const FAST_SIMULATIONS = 'registerHooks' in nodeModule && {
+/** Node.js runs the source faster than Vitest does. Child processes would inherit the flags. */
+const FAST_SIMULATIONS = {
   server: {
     deps: { external: ['../lib/', './programs/', './support/engine/'].map(folder => startsWith(pathOf(folder))) },
   },
@@ -29,10 +28,8 @@ export const COMPILED_LIBRARY = {
   server: { deps: { external: [startsWith(COMPILED)] } },
 };
 
-/** Most tests end before V8's optimizer has paid off, so it waits longer. Later versions of Node.js lack that flag. */
-const SHORT_RUNS = {
-  execArgv: ['--single-threaded-gc', ...(process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [])],
-};
+/** The workers already use every core. */
+const NO_GC_THREADS = { execArgv: ['--single-threaded-gc'] };
 
 /** How long a computation takes depends on the machine, and fails no test. */
 const UNTIMED = { testTimeout: 0, hookTimeout: 0 };
@@ -71,7 +68,7 @@ export function configOf(folders: string[], settings = {}) {
 export default defineConfig(({ mode }) => {
   const library = mode === 'compiled' ? COMPILED_LIBRARY : {};
   const projects = {
-    quick: configOf(['unit', 'smoke', 'repository', 'programs', 'support'], { ...SHORT_RUNS, ...library }),
+    quick: configOf(['unit', 'smoke', 'repository', 'programs', 'support'], { ...NO_GC_THREADS, ...library }),
     slow: configOf(['slow'], { ...UNTIMED, ...library, maxWorkers: 1 }),
     simulation: configOf(['simulation'], { ...UNTIMED, ...FAST_SIMULATIONS }),
     integration: configOf(['integration'], { ...REAL_TIME, ...library }),

@@ -17,12 +17,12 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: Check that the tag names the package's version
         run: test "$GITHUB_REF_NAME" = "v$(node --print "require('./package.json').version")"
       - run: npm ci
       - run: npm test
       - run: npm run test:system -- package --lint
-      # Trusted publishing needs npm 11.5.1 or newer, which Node.js 24 brings. It adds the provenance by itself.
+      # Trusted publishing adds the provenance by itself.
       # The first version is published by hand, and gets its tag afterwards.
       - run: npm view "nestjs-gwyh@${GITHUB_REF_NAME#v}" version | grep --quiet . || npm publish --access public

@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/configure-pages@v6
         id: pages
       - run: npm ci --prefix docs --ignore-scripts

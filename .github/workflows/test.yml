@@ -9,16 +9,11 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  other-systems:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest, windows-latest]
-        node: [24]
-        include:
-          - { os: ubuntu-latest, node: 20 }
-          - { os: ubuntu-latest, node: 22 }
-          - { os: ubuntu-latest, node: 26 }
+        os: [macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 15
     defaults:
@@ -29,29 +24,24 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm ci
       - run: npm test
       - run: npm start -- --once
 
-  check:
-    strategy:
-      fail-fast: false
-      matrix:
-        command:
-          - npm run lint
-          - npm run test:long -- test/simulation test/slow
-          - npm run simulate -- compare
-          - npm run simulate -- compare --kept
+  linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 25
+    timeout-minutes: 45
+    container:
+      image: node:26-bookworm
+      # The tests create network namespaces, and leave processes for an init to reap.
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v5
         with:
           # The comparisons build the last release.
           fetch-depth: 0
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - run: npm ci
-      - run: ${{ matrix.command }}
+      - run: git config --global --add safe.directory "$PWD"
+      # With these programs, .ci/run needs no micromamba.
+      - run: apt-get update && apt-get install --yes --no-install-recommends postgresql-15
+      - run: PATH="$PATH:/usr/lib/postgresql/15/bin" .ci/run

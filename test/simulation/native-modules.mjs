@@ -1,5 +1,5 @@
 // Lets Node.js load TypeScript files itself. Vitest turns each use of an import into a call of a getter, which slows
-// the engine's hot paths. Needs Node.js 22.15.
+// the engine's hot paths.
 import { readFileSync } from 'node:fs';
 import { createRequire, registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
@@ -19,7 +19,7 @@ function transpile(path) {
 function transpileDecorators(fileName, source) {
   const compilerOptions = {
     module: 'esnext',
-    target: 'es2023',
+    target: 'es2025',
     experimentalDecorators: true,
     emitDecoratorMetadata: true,
     inlineSourceMap: true,

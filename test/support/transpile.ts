@@ -5,15 +5,15 @@ import ts from 'typescript';
 const TEST = join(import.meta.dirname, '..');
 
 /**
- * Translates one file for a process of its own, without checking types. Node.js 20 runs no TypeScript, and the loaders
- * that do leave out the decorator metadata that Nest needs.
+ * Translates one file for a process of its own, without checking types. Node.js itself runs no decorators, which
+ * Nest needs.
  */
 export function transpile(source: string, output: string): void {
   const { outputText } = ts.transpileModule(readFileSync(source, 'utf8'), {
     fileName: source,
     compilerOptions: {
       module: ts.ModuleKind.ESNext,
-      target: ts.ScriptTarget.ES2023,
+      target: ts.ScriptTarget.ES2025,
       experimentalDecorators: true,
       emitDecoratorMetadata: true,
     },

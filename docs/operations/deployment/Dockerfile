@@ -1,7 +1,7 @@
 # For an application from `nest new`. Copy the tarball into its folder and install it from there, so that package.json
 # names a path that exists in the image:
 #   npm install ./nestjs-gwyh-*.tgz
-FROM node:22-alpine AS build
+FROM node:26-alpine AS build
 WORKDIR /app
 COPY package.json package-lock.json nestjs-gwyh-*.tgz ./
 # Do not omit optional dependencies: koffi provides segmentation offload. No compiler is needed.
@@ -13,7 +13,7 @@ RUN npm run build && npm prune --omit=dev
 RUN used=$(node -p "require('sodium-native'), Object.keys(require.cache).find(path => path.endsWith('.node'))") \
   && find "$(pwd -P)/node_modules/sodium-native/prebuilds" -type f ! -path "$used" -exec rm {} +
 
-FROM node:22-alpine
+FROM node:26-alpine
 ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=build /app/package.json ./

@@ -108,7 +108,7 @@ export function residentMib(pids: readonly number[]): number {
   return kib / 1_024;
 }
 
-/** A time that has passed counts as 0, because Node.js 24 warns of negative timeouts. */
+/** A time that has passed counts as 0, because Node.js warns of negative timeouts. */
 export function pause(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, Math.max(0, ms)));
 }

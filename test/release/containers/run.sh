@@ -12,7 +12,7 @@ install_once containers
 debian=$tools/containers/debian
 export PATH=$debian/usr/sbin:$PATH
 
-# The stand-in for node:22-alpine: musl, BusyBox, Node.js and npm.
+# The stand-in for node:26-alpine: musl, BusyBox, Node.js and npm.
 base=$scratch/images/node:${MUSL_NODE%%.*}-alpine
 mkdir -p "$base"/{bin,sbin,root,tmp,usr/local/bin}
 cp --archive "$tools"/musl/root/* "$tools/musl/wheel" "$base"

@@ -13,7 +13,7 @@ const DEPENDENCIES = [
 ];
 const compilerOptions = {
   module: 'nodenext',
-  target: 'es2023',
+  target: 'es2025',
   types: ['node'],
   rootDir: 'src',
   outDir: 'dist',

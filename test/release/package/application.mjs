@@ -106,8 +106,8 @@ export function writeExample(directory, example) {
 }
 
 /** Every entry point loads, and gives require() and import() the same objects. */
-export async function checkEntryPoints(directory, node, entryPoints) {
+export async function checkEntryPoints(directory, entryPoints) {
   const program = `for (const [name, required] of ${JSON.stringify(entryPoints)}.map(name => [name, require(name)]))
     import(name).then(imported => { for (const key in imported) assert.strictEqual(required[key], imported[key]); })`;
-  await run(node, ['--input-type=commonjs', '-e', program], { cwd: directory });
+  await run(process.execPath, ['--input-type=commonjs', '-e', program], { cwd: directory });
 }

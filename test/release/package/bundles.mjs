@@ -12,7 +12,7 @@ node.start().then(() => node.close());
 const BANNER = `--banner:js=import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);`;
 
 /** Bundles the package in both formats, and expects each bundle to log `socket`. */
-export async function checkBundles(directory, node, socket) {
+export async function checkBundles(directory, socket) {
   await install(directory, ['esbuild@0.28']);
   writeFileSync(join(directory, 'bundled.mjs'), PROGRAM);
   for (const [file, ...flags] of [
@@ -23,7 +23,7 @@ export async function checkBundles(directory, node, socket) {
     await run(join(directory, 'node_modules/.bin/esbuild'), [...common, `--outfile=${file}`, ...flags], {
       cwd: directory,
     });
-    const output = await run(node, [file], { cwd: directory });
+    const output = await run(process.execPath, [file], { cwd: directory });
     if (!socket.test(output)) throw new Error(`${file} does not log ${socket}:\n${output}`);
   }
 }

@@ -13,13 +13,13 @@ const PATIENCE_MS = 60_000;
 const LATE_COPIES_MS = 1_000;
 
 /** Runs two processes of the application, has one of them emit, and throws unless the other handled that exactly once. */
-export async function checkGossip(directory, node, socket) {
+export async function checkGossip(directory, socket) {
   const keys = `hex:${randomBytes(32).toString('hex')}`;
   // Any free port, and a key of our own: whoever else gossips on this machine stays out of this.
-  const listener = new Process(node, directory, [], { GWYH_BIND: '127.0.0.1:0', GWYH_KEYS: keys });
+  const listener = new Process(directory, [], { GWYH_BIND: '127.0.0.1:0', GWYH_KEYS: keys });
   const [, address] = await listener.wrote(/ on (127\.0\.0\.1:\d+)/);
   if (!socket.test(listener.output)) throw new Error(`the log does not match ${socket}:\n${listener.output}`);
-  const emitter = new Process(node, directory, ['emit'], {
+  const emitter = new Process(directory, ['emit'], {
     GWYH_BIND: '127.0.0.1:0',
     GWYH_KEYS: keys,
     GWYH_PEERS: address,
@@ -36,9 +36,9 @@ export async function checkGossip(directory, node, socket) {
 class Process {
   output = '';
 
-  constructor(node, directory, parameters, environment) {
+  constructor(directory, parameters, environment) {
     const env = { ...process.env, ...environment, NO_COLOR: '1' };
-    this.child = start(node, [join('dist', 'main.js'), ...parameters], { cwd: directory, env });
+    this.child = start(process.execPath, [join('dist', 'main.js'), ...parameters], { cwd: directory, env });
     this.child.stdout.on('data', chunk => (this.output += chunk));
     this.child.stderr.on('data', chunk => (this.output += chunk));
     this.ended = new Promise(resolve =>

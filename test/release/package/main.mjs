@@ -2,10 +2,10 @@
 // With --matrix, also tries pnpm, a git URL, and the oldest and newest peer dependencies.
 // With --lint, only inspects the tarball.
 //
-//   npm run test:system -- package [--lint | --matrix] [<paths of the node executables to test, oldest first; default: this one>]
+//   npm run test:system -- package [--lint | --matrix]
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { checkEntryPoints, createApplication } from './application.mjs';
@@ -25,11 +25,7 @@ const PACKED =
   /^(package\.json|README\.md|LICENSE(\.md)?|docs\/(?!internals\/).+\.(md|svg|png)|docs\/(examples|operations\/deployment)\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|d\.c?ts)|dist\/cjs\/package\.json)$/;
 const MAX_FILES = 300;
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { lint: { type: 'boolean' }, matrix: { type: 'boolean' } },
-});
-const NODES = positionals.length > 0 ? positionals.map(path => resolve(path)) : [process.execPath];
+const { values } = parseArgs({ options: { lint: { type: 'boolean' }, matrix: { type: 'boolean' } } });
 /** These need optional peers, which the other entry points must do without. */
 const WITH_PEERS = ['prometheus', 'opentelemetry', 'socket.io', 'graphql'].map(entry => `${name}/${entry}`);
 const ENTRY_POINTS = Object.keys(exports)
@@ -44,7 +40,7 @@ const OLDEST = {
   // The exports of RxJS 7.1 omit its types, which "nodenext" then cannot find, for Nest either.
   paths: { rxjs: ['./node_modules/rxjs/dist/types/index.d.ts'] },
 };
-/** What "npm install @nestjs/cache-manager cache-manager" gives on Node.js 24. */
+/** What "npm install @nestjs/cache-manager cache-manager" gives. */
 const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@7', 'keyv@6'];
 
 const installWithout = directory => install(directory, ['--omit=optional', '--ignore-scripts']);
@@ -60,7 +56,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () =>
 try {
   const tarball = await pack();
   await npx(temporary, 'publint@0.3.25', 'run', '--strict', tarball);
-  await npx(temporary, '@arethetypeswrong/cli@0.18.5', '--no-definitely-typed', tarball);
+  await npx(temporary, '@arethetypeswrong/cli@0.18.6', '--no-definitely-typed', tarball);
   console.log('  publint and attw find no problem');
   if (!values.lint) await checkApplications(tarball);
   console.log('\nOK');
@@ -75,13 +71,11 @@ async function checkApplications(tarball) {
 
   console.log('"nest new" of Nest 11: npm, tarball');
   const stock = join(temporary, 'stock');
-  await createStockApplication(stock, { root: ROOT, packages: [tarball, ...readPackages('11')], example });
-  for (const node of NODES) {
-    await check(stock, node);
-    await checkJest(stock, node);
-    console.log('    Jest unit and e2e tests pass');
-  }
-  await checkBundles(stock, NODES[0], DEFAULT_SOCKET);
+  await createStockApplication(stock, { packages: [tarball, ...readPackages('11')], example });
+  await check(stock);
+  await checkJest(stock);
+  console.log('  Jest unit and e2e tests pass');
+  await checkBundles(stock, DEFAULT_SOCKET);
   console.log('  CommonJS and ES module bundles use the default socket');
 }
 
@@ -101,37 +95,37 @@ async function checkMatrix(tarball, example) {
     return installWithPnpm(directory, packages);
   };
   await createApplication(modern, { ...common, ...NEWEST, install: installAsDocumented });
-  for (const node of NODES) await check(modern, node);
+  await check(modern);
 
   console.log('The same with the optional peers and TypeScript 7: pnpm, git URL');
   const additions = { ...NEWEST.peers.optional, [name]: gitUrl, typescript: own['@typescript/native'] };
   await installWithPnpm(modern, [...specifiers(additions), ...CACHE_PACKAGES]);
   await check(modern);
-  await checkPeers(modern, NODES.at(-1));
-  await checkKeyv6(modern, NODES.at(-1));
+  await checkPeers(modern);
+  await checkKeyv6(modern);
   await checkAdapters(modern, installWithPnpm, 12, own);
 
   console.log('The oldest peers, CommonJS: npm without optional dependencies and install scripts, tarball');
   await createApplication(oldest, { ...common, ...OLDEST, install: installWithout });
-  await check(oldest, NODES[0], /plain socket \(no offload: .*"koffi"/);
+  await check(oldest, /plain socket \(no offload: .*"koffi"/);
 
   console.log('The same with optional dependencies, still without install scripts');
   await install(oldest, ['--ignore-scripts']);
   await check(oldest);
   await install(oldest, ['--save-exact', ...specifiers(OLDEST.peers.optional)]);
-  await checkPeers(oldest, NODES[0]);
+  await checkPeers(oldest);
 
   console.log("The same after README.md's install line, which updates Nest");
   await install(oldest, [tarball, ...readPackages('11')]);
   await check(oldest);
-  await checkEntryPoints(oldest, NODES[0], WITH_PEERS);
+  await checkEntryPoints(oldest, WITH_PEERS);
   await checkAdapters(oldest, install, 11, own);
 }
 
-async function check(directory, node = NODES[0], socket = DEFAULT_SOCKET) {
-  await checkEntryPoints(directory, node, ENTRY_POINTS);
-  await checkGossip(directory, node, socket);
-  console.log(`  Node.js ${(await run(node, ['--version'], {})).trim()}: the example's event was handled once`);
+async function check(directory, socket = DEFAULT_SOCKET) {
+  await checkEntryPoints(directory, ENTRY_POINTS);
+  await checkGossip(directory, socket);
+  console.log("  the example's event was handled once");
 }
 
 /** Commits the working tree, uncommitted changes included, to a temporary repository. Returns its URL. */

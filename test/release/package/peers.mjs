@@ -17,10 +17,10 @@ export function selectPeers({ peerDependencies, peerDependenciesMeta }, end) {
 export const specifiers = versions => Object.entries(versions).map(([name, version]) => `${name}@${version}`);
 
 /** Compiles and runs events, requests, metrics, tracing and the adapters. The optional peers must be installed. */
-export async function checkPeers(directory, node) {
+export async function checkPeers(directory) {
   cpSync(join(import.meta.dirname, 'checks/peers.ts'), join(directory, 'src/peers.ts'));
   await compile(directory);
-  await run(node, ['dist/peers.js'], { cwd: directory });
+  await run(process.execPath, ['dist/peers.js'], { cwd: directory });
   console.log('  requests, metrics, tracing and the adapters work');
 }
 
@@ -39,8 +39,8 @@ export async function checkAdapters(directory, install, major, own) {
   console.log('  gateways and GraphQL subscriptions span two processes');
 }
 
-export async function checkKeyv6(directory, node) {
+export async function checkKeyv6(directory) {
   cpSync(join(import.meta.dirname, 'checks/keyv-6.mjs'), join(directory, 'keyv-6.mjs'));
-  await run(node, ['keyv-6.mjs'], { cwd: directory });
+  await run(process.execPath, ['keyv-6.mjs'], { cwd: directory });
   console.log('  the cache works beside Keyv 6');
 }

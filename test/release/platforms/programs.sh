@@ -1,5 +1,5 @@
 # Shared by the stand-ins for other platforms: checks the machine, and unpacks programs without installing them.
-MUSL_NODE=22.20.0
+MUSL_NODE=26.7.0rc0
 
 cannot_run() {
   echo "This machine cannot run the test. $1" >&2

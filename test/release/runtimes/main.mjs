@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { install, pack } from '../../support/package-commands.mjs';
 
 const RUNTIMES = [
-  { name: 'deno', version: '2.9.6', args: ['run', '--allow-all'] },
+  { name: 'deno', version: '2.9.10', args: ['run', '--allow-all'] },
   { name: 'bun', version: '1.5.0', args: ['run'] },
 ];
 

@@ -5,9 +5,9 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 source test/release/platforms/programs.sh
 
-WINDOWS_NODE=24.24.0
+WINDOWS_NODE=26.15.0
 
-# Node.js 24 needs Wine 10, so Wine gets a root file system from Debian 13.
+# Node.js needs Wine 10, so Wine gets a root file system from Debian 13.
 install_windows() {
   list_debian_13
   apt-get install -qq "${debian_13[@]}" --download-only --no-install-recommends wine64 busybox-static

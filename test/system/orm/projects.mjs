@@ -2,22 +2,23 @@ import { BOOKS, MONGOOSE_BOOKS, TAGGED_BOOKS } from './book-scenarios.mjs';
 import { BANK, GUIDE, MIKRO_ORM, REVIVE, TYPEORM_BANK, UNFOLLOWED } from './scenarios.mjs';
 
 const NEST = {
-  '@nestjs/common': '11.2.14',
-  '@nestjs/core': '11.2.14',
-  '@nestjs/microservices': '11.2.12',
-  '@nestjs/platform-express': '11.2.14',
-  '@types/node': '20.19.0',
+  '@nestjs/common': '11.2.16',
+  '@nestjs/core': '11.2.16',
+  '@nestjs/microservices': '11.2.16',
+  '@nestjs/platform-express': '11.2.16',
+  '@types/node': '26.6.13',
   pg: '8.23.1',
   'reflect-metadata': '0.2.2',
   rxjs: '7.8.2',
 };
 const NEST_12 = {
   ...NEST,
-  '@nestjs/common': '12.7.2',
-  '@nestjs/core': '12.7.0',
-  '@nestjs/microservices': '12.6.3',
-  '@nestjs/platform-express': '12.6.3',
+  '@nestjs/common': '12.9.0',
+  '@nestjs/core': '12.9.0',
+  '@nestjs/microservices': '12.8.0',
+  '@nestjs/platform-express': '12.9.0',
 };
+/** The adapter accepts no later major version of nestjs-cls. */
 const TYPEORM = {
   '@nestjs-cls/transactional': '3.3.0',
   '@nestjs-cls/transactional-adapter-typeorm': '1.4.1',
@@ -39,9 +40,9 @@ export const PROJECTS = {
     packages: {
       ...NEST_12,
       ...TYPEORM,
-      '@nestjs/typeorm': '12.0.3',
+      '@nestjs/typeorm': '12.0.4',
       typeorm: '0.3.31',
-      'typeorm-transactional': '0.5.0',
+      'typeorm-transactional': '0.6.1',
     },
     apps: { ...TYPEORM_APPS, 'typeorm-transactional': BANK },
   },
@@ -51,11 +52,11 @@ export const PROJECTS = {
   },
   drizzle: { packages: { ...NEST, 'drizzle-orm': '0.45.4' }, apps: { drizzle: BANK, 'drizzle-books': BOOKS } },
   'mikro-orm-6': {
-    packages: mikroOrm('6.6.17', '6.1.2'),
+    packages: mikroOrm('6.6.19', '6.1.2'),
     apps: { 'mikro-orm-6': MIKRO_ORM, 'mikro-orm-books': BOOKS },
   },
   'mikro-orm-7': {
-    packages: { ...mikroOrm('7.2.16', '7.1.0'), '@mikro-orm/decorators': '7.2.16' },
+    packages: { ...mikroOrm('7.3.1', '7.1.0'), '@mikro-orm/decorators': '7.3.1' },
     apps: { 'mikro-orm-7': MIKRO_ORM, 'mikro-orm-books': BOOKS },
   },
   prisma: {
@@ -63,7 +64,7 @@ export const PROJECTS = {
     apps: { prisma: BANK, 'prisma-extended': BANK, 'prisma-books': TAGGED_BOOKS },
   },
   mongoose: {
-    packages: { ...NEST_12, '@nestjs/mongoose': '12.0.1', mongoose: '9.14.2' },
+    packages: { ...NEST_12, '@nestjs/mongoose': '12.1.0', mongoose: '9.15.1' },
     apps: { 'mongoose-books': MONGOOSE_BOOKS },
   },
   sequelize: {
@@ -71,20 +72,20 @@ export const PROJECTS = {
     apps: { sequelize: BANK, 'sequelize-books': BOOKS },
   },
   'kysely-and-pg': {
-    packages: { ...NEST_12, '@nestjs/platform-fastify': '12.6.3', '@types/pg': '8.23.1', kysely: '0.29.10' },
+    packages: { ...NEST_12, '@nestjs/platform-fastify': '12.7.3', '@types/pg': '8.23.1', kysely: '0.29.10' },
     apps: { kysely: UNFOLLOWED, pg: UNFOLLOWED },
   },
   'unit-tests': {
     packages: {
       ...NEST,
-      '@nestjs/testing': '11.2.14',
+      '@nestjs/testing': '11.2.16',
       '@nestjs/typeorm': '11.0.3',
-      '@types/jest': '30.0.0',
+      '@types/jest': '30.0.1',
       jest: '30.5.2',
-      'ts-jest': '29.4.15',
+      'ts-jest': '29.4.16',
       typeorm: '0.3.31',
       typescript: '5.9.3',
-      vitest: '4.1.12',
+      vitest: '5.1.2',
     },
   },
 };

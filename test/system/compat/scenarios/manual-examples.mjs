@@ -70,6 +70,6 @@ async function readExamples(root) {
 
 function importHelper(file) {
   const output = file.replace(/\.ts$/, '.mjs');
-  writeFileSync(output, ts.transpile(readFileSync(file, 'utf8'), { target: ts.ScriptTarget.ES2023 }));
+  writeFileSync(output, ts.transpile(readFileSync(file, 'utf8'), { target: ts.ScriptTarget.ES2025 }));
   return import(pathToFileURL(output));
 }

@@ -5,7 +5,7 @@ import { CURRENT, entryPoints, readManifest, RELEASE, resolveDeclarations, VERSI
 /** Names that are gone on purpose. One that the released manual shows needs a step in docs/upgrading.md. */
 const REMOVED = [];
 
-const COMPILER_OPTIONS = { module: ts.ModuleKind.NodeNext, lib: ['lib.es2023.d.ts'], types: ['node'] };
+const COMPILER_OPTIONS = { module: ts.ModuleKind.NodeNext, lib: ['lib.es2025.d.ts'], types: ['node'] };
 
 /** Every released entry point, export, public member of an exported class or type, and metric still exists. */
 export async function publicNames(cluster) {
