@@ -1,7 +1,6 @@
-import { decodeEvent, encodeEvent, type GwyhChannel, GwyhEncodeError, type GwyhNode } from '../../index.js';
+import { decodeEvent, encodeEvent, type GwyhChannel, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import { compileGlob } from './glob.js';
-import { logOf } from '../../runtime/internal.js';
 
 export type BusEvent = ReturnType<typeof decodeEvent>;
 
@@ -19,8 +18,6 @@ export class TriggerBus {
   private readonly patterns = new Map<string, Subscription>();
   /** Set while there are listeners. */
   private stopReceiving: (() => void) | undefined;
-  /** Until a payload has lost a part, which is logged once. */
-  private payloads: 'strict' | 'lenient' = 'strict';
   private readonly errors: ErrorLog;
 
   constructor(
@@ -61,29 +58,12 @@ export class TriggerBus {
   }
 
   private async send(trigger: string, prepare: () => Omit<BusEvent, 'pattern'>): Promise<void> {
-    const bytes = this.encode(trigger, prepare());
+    const { data, metadata } = prepare();
+    const bytes = encodeEvent(trigger, data, metadata, { maxBytes: this.node.maxMessageBytes, payloads: 'lenient' });
     const sending = this.channel.broadcast(bytes);
     // A copy, so that resolvers see the same values on every instance.
     if (this.triggers.has(trigger) || this.patterns.size > 0) this.deliver(bytes);
     await sending;
-  }
-
-  private encode(trigger: string, { data, metadata }: Omit<BusEvent, 'pattern'>): Uint8Array {
-    const maxBytes = this.node.maxMessageBytes;
-    try {
-      return encodeEvent(trigger, data, metadata, { maxBytes, payloads: this.payloads });
-    } catch (error) {
-      if (this.payloads === 'lenient' || !(error instanceof GwyhEncodeError)) throw error;
-      const bytes = encodeEvent(trigger, data, metadata, { maxBytes, payloads: 'lenient' });
-      this.payloads = 'lenient';
-      const problem = error.message.replace(/^Cannot emit /, '');
-      logOf(this.node).warn(
-        'GWYH_GRAPHQL_PAYLOAD_LOSSY',
-        'A GraphQL event could not be serialized intact, and was sent as JSON.stringify() would send it. ' +
-          `${problem}. Logged once.`,
-      );
-      return bytes;
-    }
   }
 
   private deliver(bytes: Uint8Array): void {

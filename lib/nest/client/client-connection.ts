@@ -45,6 +45,11 @@ export class ClientConnection {
     return this.current?.internals.meters;
   }
 
+  /** See `FirstSends.isOver`. Creates no node. */
+  get isPastFirstJoin(): boolean {
+    return this.current?.internals.isPastFirstJoin === true;
+  }
+
   attach(): Attachment {
     const node = this.getNode();
     transportInternalsOf(node).expectGroups(this.expected);

@@ -4,13 +4,13 @@ import {
   ACCEPTED,
   cutForLog,
   describeValue,
+  type EmitOptions as NodeEmitOptions,
   GwyhDeliveryError,
   isPromise,
   type Log,
   type ServiceTarget,
   ThrottledWarning,
 } from '../../runtime/internal.js';
-import type { BroadcastOptions } from '../../runtime/index.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { GwyhRecord } from './gwyh.record.js';
@@ -19,8 +19,14 @@ import type { ClientConnection } from './client-connection.js';
 import { withOrderingKey } from '../codec/ordering-key-header.js';
 import { keyOf, mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
 
-interface EmitOptions extends BroadcastOptions {
+interface EmitOptions extends NodeEmitOptions {
   readonly target?: ServiceTarget;
+}
+
+/** Lets the node ask whether anybody has subscribed to an emit. */
+export class Caller {
+  outcome: { readonly observed: boolean } | undefined;
+  readonly isObserved = (): boolean => this.outcome?.observed === true;
 }
 
 /** Shared result of every emit that is accepted synchronously. */
@@ -40,12 +46,17 @@ export class EventSender {
     private readonly encoder: MessageEncoder,
     logger: Log,
   ) {
-    this.lost = new ThrottledWarning(logger, 'GWYH_EVENT_NOT_SENT');
+    this.lost = new ThrottledWarning(logger, 'GWYH_EVENT_NOT_SENT', 'error');
+  }
+
+  /** Undefined once the node has joined, since its events then no longer depend on their subscribers. */
+  createCaller(): Caller | undefined {
+    return this.connection.isPastFirstJoin ? undefined : new Caller();
   }
 
   /** Counts an emit, and returns its Observable. */
-  observe<TResult>(pattern: unknown, sending: Promise<void>): Observable<TResult> {
-    if (sending !== ACCEPTED && sending !== this.shared?.sending) return this.follow<TResult>(pattern, sending);
+  observe<TResult>(pattern: unknown, sending: Promise<void>, caller?: Caller): Observable<TResult> {
+    if (sending !== ACCEPTED && sending !== this.shared?.sending) return this.follow<TResult>(pattern, sending, caller);
     this.counters.emitsAccepted++;
     return (sending === ACCEPTED ? ACCEPTED_EMIT : this.shared!.result) as Observable<TResult>;
   }
@@ -56,13 +67,14 @@ export class EventSender {
     data: unknown,
     hookMetadata: EventMetadata | undefined,
     target?: ServiceTarget,
+    caller?: Caller,
   ): Promise<void> {
     const record = data instanceof GwyhRecord ? data : undefined;
     const plainData: unknown = record === undefined ? data : record.data;
     const metadata = mergeMetadata(hookMetadata, record?.headers);
     const zones = record?.zones;
     const key = keyOf(record);
-    const options = target !== undefined ? { zones, target } : zones === undefined ? undefined : { zones };
+    const options = (target ?? zones ?? caller) && { zones, target, isObserved: caller?.isObserved };
     const { serializer } = this.encoder;
     if (serializer !== undefined) {
       return this.serialize(serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, key, options);
@@ -96,8 +108,9 @@ export class EventSender {
   }
 
   /** Reports the outcome of an emit that was not accepted synchronously. */
-  private follow<TResult>(pattern: unknown, sending: Promise<void>): Observable<TResult> {
+  private follow<TResult>(pattern: unknown, sending: Promise<void>, caller: Caller | undefined): Observable<TResult> {
     const outcome = new AsyncSubject<TResult>();
+    if (caller !== undefined) caller.outcome = outcome;
     sending.then(
       () => {
         this.counters.emitsAccepted++;

@@ -26,8 +26,11 @@ export interface GossipEvent {
 export interface EncodeOptions {
   /** The size limit in bytes, such as `node.maxMessageBytes`. Default: none. */
   readonly maxBytes?: number;
-  /** Whether a value that would lose a part, such as a function, is refused or sent as in JSON. Default: `'strict'`. */
-  readonly payloads?: 'strict' | 'lenient';
+  /**
+   * `strict` refuses every value that cannot arrive intact. `lenient` omits functions, as `emit()` does, and refuses a
+   * value that would arrive without its data, such as a Promise. `lossy` sends that as `{}`. Default: `'strict'`.
+   */
+  readonly payloads?: 'strict' | 'lenient' | 'lossy';
   /** Called for each class instance without a `toJSON()` of its own. Returns what to send instead, or `undefined`. */
   readonly replace?: (instance: object) => unknown;
 }
@@ -49,11 +52,10 @@ export function encodeEvent(
   pattern: string,
   data?: unknown,
   metadata?: EventMetadata,
-  { maxBytes, payloads, replace }: EncodeOptions = {},
+  { maxBytes, payloads = 'strict', replace }: EncodeOptions = {},
 ): Uint8Array {
   if (typeof pattern !== 'string') throw new GwyhArgumentError('pattern', pattern, 'use a string.');
-  const rules = { onLoss: payloads === 'lenient' ? () => undefined : undefined, isReply: false, replace };
-  return Buffer.from(writeEvent(pattern, data, metadata, maxBytes, 'emit', rules));
+  return Buffer.from(writeEvent(pattern, data, metadata, maxBytes, 'emit', { payloads, isReply: false, replace }));
 }
 
 /**

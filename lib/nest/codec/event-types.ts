@@ -44,7 +44,7 @@ export function errorToShallowData(error: Error): object {
 export function reasonUnsupported(value: object): string | undefined {
   if (types.isPromise(value)) return 'is a Promise: await it first';
   if (types.isAnyArrayBuffer(value)) return 'is an ArrayBuffer: send a Uint8Array of it';
-  if (ArrayBuffer.isView(value)) return `is a ${value.constructor.name}: send a Uint8Array of its buffer`;
+  if (types.isDataView(value)) return 'is a DataView: send a Uint8Array of its buffer';
   return undefined;
 }
 

@@ -92,7 +92,7 @@ class JsonCopy {
     for (const key of Object.keys(value)) {
       try {
         if (key === '__proto__') {
-          // The writer omits this property with a warning, so its value does not matter.
+          // The writer omits this property, so its value does not matter.
           Object.defineProperty(copy, key, { value: null, enumerable: true });
           continue;
         }

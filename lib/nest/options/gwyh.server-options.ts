@@ -23,8 +23,9 @@ export interface GwyhServerOptions {
   /** Whether `@MessagePattern()` handlers are served. Default: false. */
   requests?: boolean;
   /**
-   * `strict` fails a request whose reply cannot arrive intact. `lenient` sends what JSON would. `json` sends every reply as
-   * it is after `JSON.stringify()` and `JSON.parse()`. Default: `lenient`.
+   * `lenient` omits functions, and fails a request whose reply would arrive without its data, such as a Promise in an
+   * object. `strict` also fails for a function. `json` sends every reply as it is
+   * after `JSON.stringify()` and `JSON.parse()`. Default: `lenient`.
    */
   payloads?: 'lenient' | 'strict' | 'json';
   /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: true. */

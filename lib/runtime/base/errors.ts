@@ -62,7 +62,8 @@ export class GwyhBindError extends GwyhError {
 }
 
 /**
- * `ready()` timed out: no other node was found, or none subscribed to this one.
+ * `ready()` timed out: no other node was found, or none subscribed to this one. Or an event was not sent,
+ * because this instance has reached none of its `peers` in the 15 s or more since its start.
  *
  * @publicApi
  */

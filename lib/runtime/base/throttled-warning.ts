@@ -18,12 +18,12 @@ const CLOCK: Clock = {
 export class ThrottledWarning {
   private readonly warnings: Coalescer<{ latest: string; count: number }>;
 
-  constructor(logger: Log, code: WarningCode) {
+  constructor(logger: Log, code: WarningCode, level: 'warn' | 'error' = 'warn') {
     this.warnings = new Coalescer(CLOCK, {
       intervalMs: INTERVAL_MS,
       merge: (pending, { latest }) => ({ latest, count: (pending?.count ?? 0) + 1 }),
       emit: ({ latest, count }) =>
-        logger.warn(code, count === 1 ? latest : `${latest} (and ${count - 1} more like this)`),
+        logger[level](code, count === 1 ? latest : `${latest} (and ${count - 1} more like this)`),
     });
   }
 

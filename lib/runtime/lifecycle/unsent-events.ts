@@ -26,7 +26,8 @@ export function holdsUnsentAtExit(
   return engine.nextTransmit() !== undefined || engine.waitingBytes + socket.queuedBytes > 0;
 }
 
-function awaitsSession(engine: GwyhEngine): boolean {
+/** Whether a message for one member waits for the handshake with it. */
+export function awaitsSession(engine: GwyhEngine): boolean {
   const { unicast } = engine;
   return engine.members.some(
     ({ id }) => unicast.queuedFor(id) > 0 && engine.peer(id) === undefined && !unicast.isBypassed(id),

@@ -33,12 +33,12 @@ const AT_ONE_INSTANT = 'const now = performance.now(); performance.now = () => n
 
 describe('a process that exits', { timeout: 60_000 }, () => {
   it.each([
-    ['an invalidation from before the join', `${STARTED} await cache.invalidate('a')`],
+    ['an invalidation from before the join', `${STARTED} cache.invalidate('a')`],
     ['an event whose close() was not awaited', `${STARTED} await node.broadcast(Buffer.from('a')); node.close()`],
     ['a burst after the join', `${JOINED} ${AT_ONE_INSTANT} for (const key of 'abcde') cache.invalidate(key)`],
     [
       'the invalidations of twelve nodes',
-      `for (let i = 0; i < 12; i++) await (await start(peers, { cluster: 'other' })).cache.invalidate('a')`,
+      `for (let i = 0; i < 12; i++) (await start(peers, { cluster: 'other' })).cache.invalidate('a')`,
     ],
   ])('prints one line if it holds %s', async (_name, script) => {
     expect(await run(script)).toEqual([expect.stringContaining('node.close()')]);
@@ -51,6 +51,12 @@ describe('a process that exits', { timeout: 60_000 }, () => {
       expect(lines).toEqual([expect.stringContaining('without leaving the cluster')]);
     },
   );
+
+  it('has sent an invalidation that it has awaited before the join', async () => {
+    const lines = await run(`${STARTED} await cache.invalidate('a');
+      assert.equal(seed.node.metrics().broadcastsDelivered, 1)`);
+    expect(lines.filter(line => !line.includes('without leaving the cluster'))).toEqual([]);
+  });
 
   it.each([
     ['has sent nothing', STARTED],

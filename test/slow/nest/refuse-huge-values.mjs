@@ -12,7 +12,7 @@ const bigint = 1n << 200_000_000n;
 const sparse = Array(SIZE);
 
 const warnings = [];
-const logger = { log() {}, warn: line => warnings.push(line), error() {} };
+const logger = { log() {}, warn() {}, error: line => warnings.push(line) };
 const node = new GwyhNode({ network: new VirtualNetwork(), logger, maxMessageBytes: '1MiB' });
 await node.start();
 

@@ -96,14 +96,14 @@ it('logs a subscriber that throws once in 10 s, and still calls the others', asy
   expect(lines).toEqual([1, 1, 2]);
 });
 
-it('sends what JSON keeps of a payload with one warning, and rejects one that is too large', async () => {
+it('omits a function, and rejects a payload that would lose its data or is too large', async () => {
   const { cluster, here, there } = await startPair();
   const received = await listen(there, 'added');
-  for (const id of [1, 2]) await here.publish('added', { id, author: Promise.resolve() });
+  await here.publish('added', { id: 1, save() {} });
+  expect(cluster.warnings).toEqual([]);
+  await expect(here.publish('added', { id: 2, author: Promise.resolve() })).rejects.toThrow('data.author is a Promise');
   await expect(here.publish('added', 'x'.repeat(2 ** 21))).rejects.toMatchObject({ name: 'GwyhMessageTooLargeError' });
   await cluster.pass(100);
-  expect(received).toEqual([1, 2].map(id => ({ id, author: {} })));
-  expect(cluster.warnings).toEqual(
-    ['GWYH_GRAPHQL_PAYLOAD_LOSSY', 'GWYH_EVENT_NOT_SENT'].map(code => expect.stringContaining(code)),
-  );
+  expect(received).toEqual([{ id: 1 }]);
+  expect(cluster.warnings).toEqual([expect.stringContaining('GWYH_EVENT_NOT_SENT')]);
 });

@@ -85,12 +85,12 @@ it('a subscriber that throws does not affect the others', async () => {
   expect(cluster.complaints).toEqual([expect.stringContaining('out of paper')]);
 });
 
-it('warns once of a payload that loses a part', async () => {
+it('omits a function without a warning', async () => {
   const { cluster, engines } = await startEngines(1);
   const received = await listen(engines[0], 'a');
   for (const id of [1, 2]) await engines[0].publish('a', { id, save() {} });
   expect(received).toEqual([{ id: 1 }, { id: 2 }]);
-  expect(cluster.complaints).toEqual([expect.stringContaining('"a": data.save is a function')]);
+  expect(cluster.complaints).toEqual([]);
 });
 
 it('rejects a payload above the size limit, and logs it when nobody awaits', async () => {

@@ -1,5 +1,7 @@
 import { Fifo } from '../../base/fifo.js';
+import { NO_BYTES } from '../../base/limits.js';
 import type { SegmentCacheLimits } from '../../context/engine-options.js';
+import { NOTICE_ZONE } from './own-messages.js';
 
 /** Counted against the limit for each message beside its payload, so that empty messages are bounded too. */
 const ENTRY_BYTES = 64;
@@ -46,6 +48,28 @@ export class EarlyMessages {
     this.bytes -= message.payload.length + ENTRY_BYTES;
     if (this.length === 0) this.messages.clear();
     return message;
+  }
+
+  /**
+   * Replaces messages with empty notices, one for each segment. A gap would tell the members that they have missed events.
+   * @param sequences the last sequence of each message.
+   * @param before the sequence that precedes the first held message.
+   */
+  withdraw(sequences: ReadonlySet<number>, before: number): void {
+    const messages = this.messages.toArray();
+    this.messages.clear();
+    let sequence = before;
+    for (const message of messages) {
+      const { payload, segments, at } = message;
+      sequence += segments;
+      if (!sequences.has(sequence)) {
+        this.messages.push(message);
+        continue;
+      }
+      this.bytes += (segments - 1) * ENTRY_BYTES - payload.length;
+      for (let i = 0; i < segments; i++)
+        this.messages.push({ payload: NO_BYTES, zones: [NOTICE_ZONE], segments: 1, at });
+    }
   }
 
   trim(now: number): void {

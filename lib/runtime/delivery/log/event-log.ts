@@ -4,7 +4,7 @@ import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
 import { ENTRY_BYTES } from '../../messaging/pump/broadcast-queue.js';
-import { type Batch, forEachTopic } from './batch.js';
+import { type Batch, forEachTopic, splitBatch } from './batch.js';
 import { DiscardedEvents } from './discarded-events.js';
 import { Lane } from './lane.js';
 import { PagePool } from './page-pool.js';
@@ -56,6 +56,19 @@ export class EventLog {
 
   filter(test: (batch: Batch) => boolean): Batch[] {
     return this.batches.toArray().filter(test);
+  }
+
+  /** Removes gossiped events by their ascending sequences for queue groups, so that no group catches up on them. */
+  withdraw(sequences: ReadonlySet<number>): void {
+    const [first = Infinity] = sequences;
+    const batches = this.batches.toArray();
+    this.batches.clear();
+    this.bytes = 0;
+    for (const batch of batches) {
+      const events = batch.groupSequence + batch.count > first ? splitBatch({ ...batch, page: undefined }) : [];
+      const kept = events.filter(({ groupSequence }) => !sequences.has(groupSequence));
+      for (const each of kept.length === events.length ? [batch] : kept) this.add(each);
+    }
   }
 
   /** A backlog has taken the batch. */

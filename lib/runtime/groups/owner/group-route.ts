@@ -78,6 +78,10 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
     return this.parts.router.candidatesOf(this.query).length > 0;
   }
 
+  hasCandidate(id: NodeId): boolean {
+    return this.parts.router.targetOf(this.query, id) !== undefined;
+  }
+
   get hasResponsiveMember(): boolean {
     return this.parts.router.candidatesOf(this.query).some(({ health }) => health.path === 'responsive');
   }

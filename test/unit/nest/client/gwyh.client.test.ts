@@ -154,7 +154,7 @@ describe('an emit() that fails', () => {
     for (let i = 0; i < 50; i++) client.emit('a', 1);
     await settled();
     expect(logger.lines).toEqual([
-      'warn Event "a" was not sent (subscribe to emit() to handle this error): queue full [GWYH_EVENT_NOT_SENT]',
+      'error Event "a" was not sent (subscribe to emit() to handle this error): queue full [GWYH_EVENT_NOT_SENT]',
     ]);
     expect(client.metrics()).toEqual({ emitsAccepted: 0, emitsFailed: 50, emitsLost: 50 });
   });
@@ -167,7 +167,7 @@ describe('an emit() that fails', () => {
       node.failBroadcast = new Error('queue full');
       client.emit(pattern, 1);
       await settled();
-      expect(logger.of('warn')).toHaveLength(1);
+      expect(logger.of('error')).toHaveLength(1);
     }
   });
 

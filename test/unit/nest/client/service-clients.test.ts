@@ -70,7 +70,7 @@ describe('a client for one service', () => {
 
   it('explains an event for a request handler', async () => {
     await join('billing', [handler(MessagePattern('a'), record)]);
-    expect(String(await confirm('a'))).toContain('Use @EventPattern()');
+    expect(String(await confirm('a'))).toContain('declare the handler with @EventPattern()');
   });
 
   it('keeps the order across patterns, sizes and the start of the service', async () => {

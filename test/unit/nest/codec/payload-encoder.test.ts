@@ -1,20 +1,17 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
 import { PayloadEncoder } from '../../../../lib/nest/codec/payload-encoder.js';
 import { decodedBytes, decodeEvent, isRouted } from '../../../../lib/nest/codec/event-codec.js';
 import { decodeReply } from '../../../../lib/nest/codec/request-codec.js';
 import { GwyhEncodeError, GwyhMessageTooLargeError } from '../../../../lib/index.js';
-import { MemoryLogger } from '../memory-logger.js';
 
 const MAX_BYTES = 100_000;
 
 function setUp(mode = 'lenient') {
-  const logger = new MemoryLogger();
-  const encoder = new PayloadEncoder(mode, new Log(logger, []));
+  const encoder = new PayloadEncoder(mode);
   const emit = (data, pattern = 'p') =>
     decodeEvent(encoder.encodeMessage(pattern, data, undefined, MAX_BYTES, 'emit')).data;
-  return { encoder, emit, warnings: logger.lines };
+  return { encoder, emit };
 }
 
 const viaJson = value => JSON.parse(JSON.stringify(value));
@@ -24,34 +21,45 @@ function circular(create) {
   return (node.self = create(node));
 }
 
-const LOSSY = [
+const CONVERTED = [
   ['a function', () => {}, 'data.side is a function'],
   ['a symbol in an array', [1, Symbol('s')], 'data.side[1] is a symbol'],
+  ['an invalid Date', new Date(NaN), 'data.side is an invalid Date'],
+  ['a typed array', Float32Array.of(1, 2), 'data.side is a Float32Array'],
+  ['an empty typed array', new Float32Array(0), 'data.side is a Float32Array'],
+];
+
+const REFUSED = [
   ['a filter with symbol keys', { age: { [Symbol.for('gt')]: 18 } }, 'data.side.age has only symbol keys'],
   ['URLSearchParams', new URLSearchParams('a=1'), 'data.side (URLSearchParams)'],
   ['a Response', new Response(''), 'data.side (Response)'],
-  ['an invalid Date', new Date(NaN), 'data.side is an invalid Date'],
   ['a Promise', Promise.resolve(), 'data.side is a Promise'],
-  ['a typed array', Float32Array.of(1, 2), 'data.side is a Float32Array'],
   ['an ArrayBuffer', new ArrayBuffer(2), 'data.side is an ArrayBuffer'],
+  ['a DataView', new DataView(new ArrayBuffer(2)), 'data.side is a DataView'],
   ['a Map with a cycle', circular(node => new Map([[1, node]])), 'is a circular reference'],
   ['five nested Sets', [1, 2, 3, 4, 5].reduce(inner => new Set([inner]), 0), 'is nested deeper than 4'],
 ];
 
-describe.each(LOSSY)('%s', (_, side, problem) => {
+it.each(CONVERTED)('sends %s as JSON would, unless the mode is strict', (_, side, problem) => {
+  const data = { id: 7, side, after: 'x' };
+  expect(setUp().emit(data)).toStrictEqual(viaJson(data));
+  expect(() => setUp('strict').emit(data)).toThrow(problem);
+});
+
+describe.each(REFUSED)('%s', (_, side, problem) => {
   const data = { id: 7, side, after: 'x' };
 
-  it('is sent as JSON would, with one warning that names the path', () => {
-    const { emit, warnings } = setUp();
-    for (let i = 0; i < 2; i++) expect(emit(data)).toStrictEqual(viaJson(data));
-    expect(warnings).toEqual([expect.stringContaining(problem)]);
-  });
-
-  it('is refused in strict mode, except in an error reply', () => {
-    const { emit, encoder } = setUp('strict');
+  it.each(['lenient', 'strict'])('is refused in %s mode, except in an error reply', mode => {
+    const { emit, encoder } = setUp(mode);
     expect(() => emit(data)).toThrow(problem);
     expect(() => encoder.encodeReply('p', data, MAX_BYTES)).toThrow(problem);
     expect(decodeEvent(encoder.encodeError(data, MAX_BYTES)).data).toStrictEqual(viaJson(data));
+  });
+
+  it('is sent as JSON would if it is part of an Error', () => {
+    const error = Object.assign(new Error('failed'), data);
+    expect(setUp().emit({ error }).error).toMatchObject({ message: 'failed', ...viaJson(data) });
+    expect(roundTrip({ error }).error).toMatchObject(viaJson(data));
   });
 });
 
@@ -61,12 +69,11 @@ it.each([
   ['is too large', 'x'.repeat(MAX_BYTES), {}],
   ['throws', { toJSON: () => JSON.parse('') }, {}],
 ])('sends an error whose cause %s', (_, cause, expected) => {
-  const { emit, warnings } = setUp();
+  const { emit } = setUp();
   const error = Object.assign(new Error('failed', { cause }), { stack: 'trace', code: 2 });
   const keys = new Set([1]);
   expect(emit({ errors: Array.from({ length: 12 }, () => error), keys })).toMatchObject({ keys });
   expect(emit(error)).toStrictEqual({ name: 'Error', message: 'failed', stack: 'trace', code: 2, ...expected });
-  expect(warnings).toHaveLength(1);
 });
 
 it('leaves out a key __proto__', () => {
@@ -74,19 +81,9 @@ it('leaves out a key __proto__', () => {
 });
 
 it('refuses what JSON refuses, and a collection that is too large', () => {
-  const { emit, warnings } = setUp();
+  const { emit } = setUp();
   expect(() => emit(circular(node => ({ node })))).toThrow(GwyhEncodeError);
   expect(() => emit(new Set(['x'.repeat(MAX_BYTES)]))).toThrow(GwyhMessageTooLargeError);
-  expect(warnings).toEqual([]);
-});
-
-it('warns for each pattern, up to a limit, and not for intact data', () => {
-  const { emit, warnings } = setUp();
-  emit({ at: new Date(), error: new Error('a'), ids: new Map([[1, 2n]]) });
-  expect(warnings).toEqual([]);
-  for (let i = 0; i < 150; i++) expect(emit(() => {}, `user.${i}`)).toBeUndefined();
-  expect(warnings).toHaveLength(100);
-  expect(warnings.at(-1)).toMatch(/"user.99".*Further patterns/);
 });
 
 it('keeps only the enumerable properties of an Error in the data of a reply', () => {
@@ -116,7 +113,11 @@ describe('an Error in a reply', () => {
   it('gets its own message inside a Map, and after a collection that was left out', () => {
     const cycle = new Set([new Error('dropped')]);
     cycle.add(cycle);
-    const [, map, last] = roundTrip([cycle, new Map([[1, new Error('in a map')]]), new Error('last')]);
+    const [, map, last] = roundTrip([
+      Object.assign(new Error('first'), { cycle }),
+      new Map([[1, new Error('in a map')]]),
+      new Error('last'),
+    ]);
     expect([map.get(1).message, last.message]).toEqual(['in a map', 'last']);
   });
 
@@ -152,7 +153,7 @@ const bytesPerElement = data => {
 
 describe('in JSON mode', () => {
   it.each([
-    ...LOSSY.map(([title, value]) => [title, value]),
+    ...[...CONVERTED, ...REFUSED].map(([title, value]) => [title, value]),
     ['a Date', new Date(86_400_000)],
     ['a Buffer', Buffer.of(0, 200)],
     ['a Uint8Array', Uint8Array.of(1, 2)],
@@ -163,12 +164,11 @@ describe('in JSON mode', () => {
     ['a toJSON() that reads its key', { toJSON: key => key }],
     ['a toJSON() without a result', { toJSON() {} }],
   ])('%s arrives as after JSON, in a message, a reply and an error', (_, side) => {
-    const { emit, encoder, warnings } = setUp('json');
+    const { emit, encoder } = setUp('json');
     const data = { id: 7, side };
     expect(emit(data)).toStrictEqual(viaJson(data));
     expect(decodeReply(encoder.encodeReply('p', data, MAX_BYTES))).toStrictEqual(viaJson(data));
     expect(decodeEvent(encoder.encodeError(data, MAX_BYTES)).data).toStrictEqual(viaJson(data));
-    expect(warnings).toEqual([]);
   });
 
   it('any value arrives as after JSON, unless its encoding passes the limit', () => {
@@ -194,10 +194,9 @@ describe('in JSON mode', () => {
     expect(setUp('json').emit([Buffer.alloc(2 * MAX_BYTES), 1n])).toEqual(['bytes', 'big']);
   });
 
-  it('omits a property named __proto__, with a warning', () => {
-    const { emit, warnings } = setUp('json');
+  it('omits a property named __proto__', () => {
+    const { emit } = setUp('json');
     expect(emit(JSON.parse('{"__proto__":{"isAdmin":true},"id":1}'))).toStrictEqual({ id: 1 });
-    expect(warnings).toEqual([expect.stringContaining('__proto__')]);
   });
 
   it('stops reading at the size limit', () => {

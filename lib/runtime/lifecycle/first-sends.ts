@@ -1,0 +1,174 @@
+import { put, Timer } from '../../engine/index.js';
+import { GwyhClosedError, GwyhNotReadyError } from '../base/errors.js';
+import { isTestWorker } from '../config/test-worker.js';
+import type { EarlyEvent, JoinWait } from '../events/emitter.js';
+import type { OutgoingEvent, OutgoingRoute } from '../groups/owner/outgoing-event.js';
+import { SILENCE_MS } from '../monitoring/warnings/connection-warnings.js';
+import { udpNetwork } from '../network/udp-network.js';
+import { JOIN_MS } from '../routing/directory/join-progress.js';
+import type { NodeParts } from './node-parts.js';
+import type { RunningNode } from './running-node.js';
+import { awaitsSession } from './unsent-events.js';
+
+const POLL_MS = 5;
+
+/** Each of these takes a promise and an Observable. Further events share one wait, which never fails. */
+const MAX_EARLY_EVENTS = 16_384;
+
+/** The emits that wait for the join together. */
+interface Arrival extends PromiseWithResolvers<void> {
+  /** The events that may fail, and the errors of those that have. */
+  readonly events: Map<EarlyEvent, Error | undefined>;
+  /** Set by the join: the last broadcast that a member must confirm, and how long that may take. */
+  handOver?: { readonly sequence: number; readonly deadline: number };
+}
+
+/**
+ * Holds the promises of a node's first events and invalidations until they have left it, because a script may exit as
+ * soon as its call completes. The messages themselves are not delayed. Times are monotonic ms.
+ */
+export class FirstSends implements JoinWait {
+  private readonly startedAt: number;
+  /** False once the node has joined and knows its members' groups, or has turned out to be alone. */
+  private expectsJoin: boolean;
+  private arrival: Arrival | undefined;
+  /** The first job of each route that waits for a registration. Later ones leave right behind it. */
+  private readonly jobs = new Map<OutgoingRoute, { event: OutgoingEvent } & PromiseWithResolvers<void>>();
+  private readonly timer = new Timer(now => this.poll(now));
+
+  constructor(
+    private readonly parts: NodeParts,
+    private readonly node: RunningNode,
+  ) {
+    const { network, isPeersDefault, isBindFlexible } = parts.settings;
+    this.startedAt = network.now();
+    // A test may await an emit while its virtual network or its fake timers stand still.
+    const isLoneTest = isPeersDefault && !isBindFlexible && isTestWorker(process.env);
+    this.expectsJoin = network === udpNetwork && !isLoneTest;
+    if (network === udpNetwork) node.messaging.events.groupSender.holdJob = (event, now) => this.holdJob(event, now);
+  }
+
+  /** Whether no later emit waits for the join. */
+  get isOver(): boolean {
+    return !this.expectsJoin;
+  }
+
+  /** Call after an emit. Only an event that nothing on this node has taken may fail. */
+  afterEmit(event?: EarlyEvent): Promise<void> | undefined {
+    if (this.isOver) return undefined;
+    const { now } = this;
+    const isStranded = !this.parts.joinState.hasJoined && this.isOverdue(now);
+    if (isStranded && event === undefined) return undefined;
+    if (this.arrival === undefined && !this.isJoining(now)) {
+      this.expectsJoin = false;
+      return undefined;
+    }
+    this.arrival ??= { ...Promise.withResolvers(), events: new Map() };
+    this.node.messaging.scheduler.after(this.timer, POLL_MS);
+    const { events, promise } = this.arrival;
+    if (event === undefined || events.size >= MAX_EARLY_EVENTS) return promise;
+    events.set(event, undefined);
+    return promise.then(() => {
+      const error = events.get(event);
+      if (error !== undefined) throw error;
+    });
+  }
+
+  /** Call after an invalidation, which needs no groups. */
+  afterInvalidation(): Promise<void> | undefined {
+    return this.parts.joinState.hasJoined ? undefined : this.afterEmit();
+  }
+
+  stop(): void {
+    this.expectsJoin = false;
+    for (const { resolve } of this.jobs.values()) resolve();
+    this.failUnsent(GwyhClosedError, 'this instance has closed before it joined its cluster');
+    this.release();
+  }
+
+  private get now(): number {
+    return this.parts.settings.network.now();
+  }
+
+  private isOverdue(now: number): boolean {
+    return now - this.startedAt >= SILENCE_MS;
+  }
+
+  /** A node that is among its seeds may be the cluster's first, and gives up sooner. */
+  private isJoining(now: number): boolean {
+    const { connectivity, messaging } = this.node;
+    if (this.parts.joinState.hasJoined) return messaging.events.groups.profilesAtJoin.areAwaitedAt(now);
+    return connectivity.isOutsider() || (connectivity.mayHaveInstances() && messaging.join.phase(now) === 'joining');
+  }
+
+  private holdJob(event: OutgoingEvent, now: number): Promise<void> | undefined {
+    if (!this.awaitsRegistration(event, now)) return undefined;
+    this.node.messaging.scheduler.after(this.timer, POLL_MS);
+    return (this.jobs.get(event.route) ?? put(this.jobs, event.route, { event, ...Promise.withResolvers() })).promise;
+  }
+
+  private awaitsRegistration({ state, route, attempt }: OutgoingEvent, now: number): boolean {
+    return this.node.messaging.events.groupSender.registrations.isAwaited(now, id =>
+      state === 'queued' ? route.hasCandidate(id) : id === attempt?.member.id,
+    );
+  }
+
+  private poll(now: number): void {
+    const { pump, messaging } = this.node;
+    // An answer that has just come may have released jobs.
+    messaging.events.groupSender.events.dispatcher.sendDue(now);
+    for (const [route, { event, resolve }] of this.jobs) {
+      if (this.awaitsRegistration(event, now)) continue;
+      this.jobs.delete(route);
+      resolve();
+    }
+    if (this.arrival !== undefined) {
+      if (this.parts.joinState.hasJoined) this.reviewHandOver(this.arrival, now);
+      else this.reviewJoin(now);
+    }
+    pump.drain();
+    if (this.arrival !== undefined || this.jobs.size > 0) messaging.scheduler.after(this.timer, POLL_MS);
+  }
+
+  private reviewJoin(now: number): void {
+    if (this.isJoining(now) && !this.isOverdue(now)) return;
+    this.failUnsent(GwyhNotReadyError, 'this instance has not joined its cluster');
+    this.release();
+  }
+
+  private reviewHandOver(arrival: Arrival, now: number): void {
+    const { engine, messaging } = this.node;
+    const { groups, groupSender, services, emitter } = messaging.events;
+    arrival.handOver ??= { sequence: engine.lastSequence, deadline: now + JOIN_MS };
+    const isUnconfirmed = engine.unconfirmedMessages > 0 && engine.settledSequence < arrival.handOver.sequence;
+    if (isUnconfirmed) engine.requestConfirmations(now);
+    const lacksReceivers = groups.fetchMissingGroups(now) || services.hasEventsToReview;
+    const lacksAnswers = groupSender.registrations.isAwaited(now) || awaitsSession(engine);
+    if ((isUnconfirmed || lacksReceivers || lacksAnswers) && now < arrival.handOver.deadline) return;
+    for (const event of arrival.events.keys())
+      arrival.events.set(event, emitter.findRequestOnlyError(event.pattern, event.routedAs));
+    this.expectsJoin = groups.profilesAtJoin.areAwaitedAt(now) && !groups.hasEmitted;
+    this.release();
+  }
+
+  /** Withdraws the events whose callers will see the error, so that a retry runs once. The others stay queued. */
+  private failUnsent(ErrorClass: new (message: string) => Error, reason: string): void {
+    const { engine, connectivity, messaging } = this.node;
+    const { groups, sender } = messaging.events;
+    if (this.arrival === undefined || engine.hasHadLink || !connectivity.isOutsider()) return;
+    const { events } = this.arrival;
+    // An event of a lifecycle hook precedes the node's own groups.
+    const failed = [...events.keys()].filter(each => each.isObserved() && !groups.hasGroups(each.pattern, each.zones));
+    if (failed.length === 0) return;
+    engine.withdraw(new Set(failed.map(each => each.sequence)));
+    sender.sendPending();
+    sender.log.withdraw(new Set(failed.map(each => each.groupSequence)));
+    const error = new ErrorClass(`The event was not sent, because ${reason}. ${this.node.explainPendingJoin()}`);
+    for (const event of failed) events.set(event, error);
+  }
+
+  private release(): void {
+    this.arrival?.resolve();
+    this.arrival = undefined;
+  }
+}

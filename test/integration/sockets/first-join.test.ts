@@ -1,0 +1,99 @@
+import 'reflect-metadata';
+import { setTimeout as pause } from 'node:timers/promises';
+import { NestFactory } from '@nestjs/core';
+import { EventPattern, MessagePattern } from '@nestjs/microservices';
+import { lastValueFrom } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { GwyhCache } from '../../../lib/cache/index.js';
+import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { freePorts } from '../../support/processes/free-ports.js';
+import { handler, moduleOf } from '../../unit/nest/applications.js';
+
+const PATIENT = { timeout: 20_000 };
+const quiet = { log() {}, warn() {}, error() {} };
+const freeAddress = async () => `127.0.0.1:${(await freePorts(1))[0]}`;
+
+/** Each decorator gets a handler that appends the data's `id` to `runs`. */
+async function start({ onTestFinished }, options, decorators = []) {
+  const runs = [];
+  const root = moduleOf({
+    imports: [GwyhModule.forRoot({ logger: quiet, bind: '127.0.0.1:0', handlers: 'all', ...options })],
+    controllers: decorators.map(decorator => handler(decorator, ({ id }) => void runs.push(id))),
+  });
+  const app = await NestFactory.createApplicationContext(root, { logger: false });
+  onTestFinished(() => app.close());
+  const client = app.get(GwyhClientProxy);
+  /** Resolves with "sent", or with the name of the error. */
+  const emit = (pattern, data, via = client) =>
+    lastValueFrom(via.emit(pattern, data)).then(
+      () => 'sent',
+      error => error.name,
+    );
+  return { app, client, node: app.get(GwyhNode), runs, emit };
+}
+
+describe.concurrent('an instance whose only seed is down', () => {
+  it('fails its awaited emits after 15 s, and later sends only the others', async test => {
+    const seed = await freeAddress();
+    const { client, emit } = await start(test, { peers: [seed] });
+    // As with tracing, the client then gets another promise than the node's.
+    client.interceptEmit(async (_pattern, data, next) => await next(data));
+    for (const pattern of ['event', 'job']) client.emit(pattern, { id: `${pattern} 1` });
+    const early = ['event', 'job'].map(pattern => emit(pattern, { id: 'failed', text: 'x'.repeat(5_000) }));
+    for (const pattern of ['event', 'job']) client.emit(pattern, { id: `${pattern} 2` });
+    expect(await Promise.race([...early, pause(10_000, 'waiting')])).toBe('waiting');
+    expect(await Promise.all([...early, early[0].then(() => emit('job', { id: 'failed' }))])).toEqual(
+      Array(3).fill('GwyhNotReadyError'),
+    );
+    for (const pattern of ['event', 'job']) client.emit(pattern, { id: `${pattern} 3` });
+    const handlers = [EventPattern('event'), EventPattern('job', { queue: 'mail' })];
+    const { node, runs } = await start(test, { bind: seed, peers: [] }, handlers);
+    const missed = [];
+    node.on('missed', info => missed.push(info));
+    await test.expect.poll(() => runs.length, PATIENT).toBeGreaterThanOrEqual(6);
+    for (const pattern of ['event', 'job']) expect(await emit(pattern, { id: `${pattern} 4` })).toBe('sent');
+    await test.expect.poll(() => runs.length, PATIENT).toBeGreaterThanOrEqual(8);
+    expect(runs.toSorted()).toEqual(['event', 'job'].flatMap(name => [1, 2, 3, 4].map(id => `${name} ${id}`)));
+    expect(missed.filter(({ origin }) => origin !== undefined)).toEqual([]);
+  });
+
+  it('fails neither an invalidation nor an event that something has taken', async test => {
+    const options = { peers: [await freeAddress()], expectedGroups: { mail: ['job'] } };
+    const { client, node, runs, emit } = await start(test, options, [EventPattern('own')]);
+    const calls = [emit('own', { id: 1 }), emit('job', {}), emit('other', {}, client.forService('users'))];
+    calls.push(new GwyhCache(node).invalidate('a').then(() => 'sent'));
+    expect(await Promise.race([...calls, pause(10_000, 'waiting')])).toBe('waiting');
+    expect(runs).toEqual([1]);
+    expect(await Promise.all(calls)).toEqual(Array(4).fill('sent'));
+  });
+
+  it('fails an awaited emit when it closes', async test => {
+    const { app, emit } = await start(test, { peers: [await freeAddress()] });
+    const outcome = emit('event', {});
+    await app.close();
+    expect(await outcome).toBe('GwyhClosedError');
+  });
+
+  it('does not fail an emit if it is a seed itself', async test => {
+    const bind = await freeAddress();
+    const { emit } = await start(test, { bind, peers: [bind, await freeAddress()] });
+    expect(await emit('event', {})).toBe('sent');
+  });
+});
+
+it('an emit before the join fails if only a @MessagePattern() has its pattern', async test => {
+  const { node } = await start(test, { peers: [], requests: true }, [MessagePattern('sum')]);
+  const { client } = await start(test, { peers: [`127.0.0.1:${node.address.port}`] });
+  await expect(lastValueFrom(client.emit('sum', {}))).rejects.toThrow('@MessagePattern()');
+});
+
+it.for([{ peers: [] }, { bind: undefined }, {}])('a lone instance with %o needs no timer', async (options, test) => {
+  const { node, emit } = await start(test, options);
+  vi.useFakeTimers();
+  try {
+    expect(await emit('event', {})).toBe('sent');
+    await new GwyhCache(node).invalidate('a');
+  } finally {
+    vi.useRealTimers();
+  }
+});
