@@ -1,4 +1,11 @@
-import { GwyhClientProxy, GwyhNoHandlerError, type GwyhNode, type GwyhRecord, GwyhRecordBuilder } from '../../index.js';
+import {
+  GwyhClientProxy,
+  GwyhNoHandlerError,
+  type GwyhNode,
+  GwyhOptionsError,
+  type GwyhRecord,
+  GwyhRecordBuilder,
+} from '../../index.js';
 import { nearestName } from '../../runtime/internal.js';
 import type { GlobalFlags } from '../arguments.js';
 import { CommandError, Exit } from '../exit.js';
@@ -43,7 +50,13 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
       return Exit.ok;
     }
     const missing = await searchHandler(node, { kind: 'event', pattern: client.nameOf(pattern) }, record.zones);
-    await client.emit(pattern, record).forEach(() => undefined);
+    try {
+      await client.emit(pattern, record).forEach(() => undefined);
+    } catch (error) {
+      // The client refuses a pattern that only a request handler has, and its remedy is for programs.
+      if (!(error instanceof GwyhOptionsError) || error.option !== 'pattern' || missing === undefined) throw error;
+      throw new CommandError(explainMissing(pattern, missing), Exit.failed);
+    }
     // Closing waits for a member to confirm the event.
     await node.close();
     if (node.metrics().broadcastsUndelivered > 0) {
@@ -53,16 +66,20 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
       throw new CommandError('A queue group has not confirmed the event, and may not have run it.', Exit.failed);
     }
     if (missing !== undefined) {
-      const problem = missing.isCertain
-        ? `No member handles ${toJson(pattern)}.`
-        : `No handler of ${toJson(pattern)} is known, but not every member lists its own.`;
-      const message = `${problem} ${missing.hint ?? 'Run "nestjs-gwyh services" for the patterns.'}`;
+      const message = explainMissing(pattern, missing);
       if (flags.requireHandler && missing.isCertain) throw new CommandError(message, Exit.failed);
       printError(`warning: ${message}`);
     }
     print(flags.json ? toJson({ emitted: pattern }) : `Emitted ${toJson(pattern)}.`);
     return Exit.ok;
   });
+}
+
+function explainMissing(pattern: unknown, { isCertain, hint }: { isCertain: boolean; hint?: string }): string {
+  const problem = isCertain
+    ? `No member handles ${toJson(pattern)}.`
+    : `No handler of ${toJson(pattern)} is known, but not every member lists its own.`;
+  return `${problem} ${hint ?? 'Run "nestjs-gwyh services" for the patterns.'}`;
 }
 
 export function send(pattern: unknown, data: unknown, flags: SendFlags): Promise<number> {

@@ -36,7 +36,13 @@ const discards = ({ warnings }) => warnings.filter(line => line.includes('GWYH_E
 
 async function stopDuringBurst({ hasRequests }) {
   const { cluster, start: add } = createComputingCluster();
-  const worker = await add('billing', ({ onEvent, onRequest }) => [onEvent('index', 10), onRequest('count', 0)]);
+  // Only a grace period that is set limits the backlog.
+  const options = { server: { gracePeriodMs: 10_000 } };
+  const worker = await add(
+    'billing',
+    ({ onEvent, onRequest }) => [onEvent('index', 10), onRequest('count', 0)],
+    options,
+  );
   const [api] = [await add('orders'), await add('mail')];
   await cluster.pass(3_000, 50);
   if (hasRequests) await cluster.outcome(api.send('count', 0));
