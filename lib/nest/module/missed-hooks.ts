@@ -8,13 +8,12 @@ export class MissedHooks {
   private isAttached = false;
   private held: MissedInfo | undefined;
 
-  /** @param node Partial, because a test may replace it with a mock. */
   constructor(
-    node: Partial<GwyhNode>,
+    node: GwyhNode,
     private readonly modules: ModulesContainer,
     private readonly logger: Log,
   ) {
-    node.on?.('missed', info => this.notify(info));
+    node.on('missed', info => this.notify(info));
   }
 
   /** Throws if a method belongs to a request-scoped class. */

@@ -19,10 +19,10 @@ export type GwyhTransportOptions = Omit<GwyhModuleOptionsInput, 'handlers' | 'in
 
 const SILENT = { log() {}, warn() {}, error() {} };
 
-/** Tells the constructors `(node, options?)` and `(options)` apart. The node may be a test's mock. */
+/** Tells the constructors `(node, options?)` and `(options)` apart. */
 export function isNode(first: unknown, second: unknown): first is GwyhNode {
   const node = first as Partial<GwyhNode> | null | undefined;
-  return second !== undefined || typeof (node?.start ?? node?.broadcast) === 'function';
+  return second !== undefined || typeof node?.start === 'function';
 }
 
 /** Throws a GwyhOptionsError for invalid options, including those that need access to the application. */

@@ -20,6 +20,7 @@ import { GwyhHealthIndicator } from '../../../../lib/nest/module/gwyh.health.js'
 import { GwyhModule } from '../../../../lib/nest/module/gwyh.module.js';
 import type { GwyhModuleOptions, GwyhOptionsFactory } from '../../../../lib/nest/options/gwyh.module-options.js';
 import { GwyhServer } from '../../../../lib/nest/server/gwyh.server.js';
+import { VirtualNetwork } from '../../../../lib/testing/index.js';
 import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
 import { FakeNode } from '../fake-node.js';
 import { near, startNode } from '../loopback.js';
@@ -438,12 +439,10 @@ describe('options', () => {
 
   it('of two imports for one cluster are warned of', async () => {
     const logger = new MemoryLogger();
-    const twice = [GwyhModule.forRoot('a', { logger }), GwyhModule.forRoot('b', { logger })];
-    const other = GwyhModule.forRoot('a', { logger, cluster: 'other', isGlobal: false });
-    const app = await Test.createTestingModule({ imports: [...twice, other] })
-      .overrideProvider(GwyhNode)
-      .useValue(new FakeNode())
-      .compile();
+    const options = { logger, network: new VirtualNetwork(), bind: '127.0.0.1:0', peers: [] };
+    const twice = [GwyhModule.forRoot('a', options), GwyhModule.forRoot('b', options)];
+    const other = GwyhModule.forRoot('a', { ...options, cluster: 'other', isGlobal: false });
+    const app = await Test.createTestingModule({ imports: [...twice, other] }).compile();
     await app.init();
     expect(logger.of('warn')).toEqual([
       expect.stringContaining('imported 2 times for one cluster'),
