@@ -57,10 +57,8 @@ export class Preambles {
   }
 
   /** Lets an open channel await late messages. Other nodes are assumed to do the same, so they get shorter preambles. */
-  trackGaps(channelId: string, listener: GapListener): GapTracking | undefined {
-    const channel = this.channelOf(channelId);
-    // A subclass's `channel()` may have dropped the option.
-    if (channel === undefined) return undefined;
+  trackGaps(channelId: string, listener: GapListener): GapTracking {
+    const channel = this.channelOf(channelId)!;
     const gaps = new Gaps(this.settings.network, listener);
     channel.gaps = gaps;
     channel.join = this.joinState.expectJoin(() => channel.stopExpectingEarlier());

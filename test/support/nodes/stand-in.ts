@@ -74,7 +74,7 @@ export function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEven
     onLeave: listener => mock.on('left', ({ id }) => listener(id)),
     onSilentDeparture: () => doNothing,
     onEnd: () => doNothing,
-    trackGaps: doNothing,
+    trackGaps: () => ({ settleAll: doNothing }),
     setBeforeMessage: doNothing,
     awaitFirstJoin: doNothing,
     whenInputHandled: doNothing,

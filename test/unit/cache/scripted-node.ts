@@ -25,7 +25,7 @@ export function scriptNode(fields = {}) {
       handlers[name] = handler;
       return () => delete handlers[name];
     },
-    trackGaps() {},
+    trackGaps: () => ({ settleAll() {} }),
     hasEnded: () => false,
     explainFailedJoin() {},
   };

@@ -241,7 +241,7 @@ describe('a sender', () => {
   it('leaves room for the trailer, but only on channels with the option', () => {
     expect(() => send('news', 100 - MAX_TRAILER_BYTES)).not.toThrow();
     expect(() => send('news', 101 - MAX_TRAILER_BYTES)).toThrow(GwyhMessageTooLargeError);
-    expect([send('other', 100).length, preambles.trackGaps('other', {})]).toEqual([100, undefined]);
+    expect(send('other', 100)).toHaveLength(100);
   });
 
   it('sends a member the news of each channel once, and again after its stream was discarded', () => {
