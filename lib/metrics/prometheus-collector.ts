@@ -2,7 +2,7 @@ import type { GwyhCache } from '../cache/index.js';
 import type { GwyhClientProxy, GwyhServer } from '../index.js';
 import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js';
 import { readCaches } from './cache-readings.js';
-import { DROPS_NAME, FAMILIES, type Family, type Reading, type Series } from './prometheus-families.js';
+import { DROPS_NAME, FAMILIES, type Family, labelPatterns, type Reading, type Series } from './prometheus-families.js';
 
 /**
  * The objects whose metrics `registerGwyhMetrics()` exports. Only `node` is required.
@@ -72,15 +72,21 @@ export class Collector {
       help,
       type,
       aggregator,
-      get: async () => ({ name: metric.name, help, type, aggregator, values: this.readSeries(family) }),
+      get: async () => ({ name: metric.name, help, type, aggregator, values: this.readSeries(family, false) }),
+      // The clients that know shared labels call this for a scrape, as they do with their own histograms.
+      getForPromString: async () => ({ name: metric.name, help, type, values: this.readSeries(family, true) }),
       reset: () => undefined,
     };
     return metric;
   }
 
-  private readSeries(family: Family): (Series & Required<Pick<Series, 'labels'>>)[] {
+  private readSeries(family: Family, mayShareLabels: boolean): Series[] {
     return this.read().flatMap(snapshot =>
-      family.seriesOf(snapshot).map(series => ({ ...series, labels: { [LABEL]: snapshot.name, ...series.labels } })),
+      family.seriesOf(snapshot).map(series => {
+        if (mayShareLabels && series.sharedLabels !== undefined) return series;
+        const { sharedLabels, labels, ...rest } = series;
+        return { ...rest, labels: { [LABEL]: snapshot.name, ...sharedLabels, ...labels } };
+      }),
     );
   }
 
@@ -92,19 +98,21 @@ export class Collector {
     });
     this.removeClosed();
     const caches = [...this.sources.values()].map(({ cache }) => cache);
-    this.snapshots = [...this.sources].map(([name, { node, client, server, cache }]) => ({
-      name,
-      instance: node.instance,
-      statistics: node.statistics(),
-      node: {
-        ...node.metrics(),
-        ready: Number(node.isReady),
-        members: node.members().filter(member => !isVisitor(member)).length,
-      },
-      client: client?.metrics(),
-      server: server?.metrics(),
-      ...readCaches(node, cache, caches),
-    }));
+    this.snapshots = [...this.sources].map(([name, { node, client, server, cache }]) => {
+      const statistics = node.statistics();
+      const members = node.members().filter(member => !isVisitor(member)).length;
+      return {
+        name,
+        instance: node.instance,
+        statistics,
+        // Not `service`, which Prometheus setups commonly use for the Kubernetes service.
+        patterns: labelPatterns(statistics.patterns, { [LABEL]: name, gwyh_service: node.instance.service }),
+        node: { ...node.metrics(), ready: Number(node.isReady), members },
+        client: client?.metrics(),
+        server: server?.metrics(),
+        ...readCaches(node, cache, caches),
+      };
+    });
     return this.snapshots;
   }
 

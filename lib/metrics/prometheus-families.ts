@@ -16,11 +16,21 @@ type Part = 'node' | 'client' | 'server';
 export interface Reading extends Record<Part, Record<string, number> | undefined>, CacheReadings {
   readonly instance: GwyhNode['instance'];
   readonly statistics: NodeStatistics;
+  readonly patterns: readonly LabelledPattern[];
+}
+
+type Labels = Record<string, string | number>;
+
+interface LabelledPattern {
+  readonly row: PatternStatistics;
+  readonly sharedLabels: Labels;
 }
 
 export interface Series {
   readonly value: number;
-  readonly labels?: Record<string, string | number>;
+  readonly labels?: Labels;
+  /** More labels. The client formats them once for all series that have the same object. */
+  readonly sharedLabels?: Labels;
   readonly metricName?: string;
 }
 
@@ -36,16 +46,21 @@ export interface Family {
 export const DROPS_NAME = 'gwyh_drops_total';
 const DROP_PREFIX = 'drop.';
 const DURATION = 'gwyh_pattern_duration_seconds';
+const BUCKET = `${DURATION}_bucket`;
+const BUCKET_LABELS = [...LATENCY_BOUNDS_MS.map(ms => ms / 1_000), '+Inf'].map(le => ({ le }));
 
-/** Not `service`, which Prometheus setups commonly use for the Kubernetes service. */
-const labelsOf = ({ instance }: Reading, { kind, direction, pattern, queue, to }: PatternStatistics) => ({
-  gwyh_service: instance.service,
-  kind,
-  direction,
-  pattern,
-  ...(queue !== undefined && { queue }),
-  ...(to !== undefined && { to_service: to }),
-});
+/** Leaves out the handlers that have not had a message. */
+export function labelPatterns(rows: readonly PatternStatistics[], common: Labels): LabelledPattern[] {
+  return rows
+    .filter(({ count, errors, open, backlog }) => count + errors + open + backlog > 0)
+    .map(row => {
+      const { kind, direction, pattern, queue, to } = row;
+      const sharedLabels: Labels = { ...common, kind, direction, pattern };
+      if (queue !== undefined) sharedLabels.queue = queue;
+      if (to !== undefined) sharedLabels.to_service = to;
+      return { row, sharedLabels };
+    });
+}
 
 function family([name, help, aggregator]: Definition, seriesOf: Family['seriesOf']): Family {
   const type = name.endsWith('_total') ? 'counter' : 'gauge';
@@ -98,9 +113,16 @@ function cacheFamilies(): Family[] {
   ];
 }
 
-function perPattern(field: 'count' | 'errors' | 'open' | 'backlog', name: string, help: string): Family {
-  return family([name, help], reading =>
-    reading.statistics.patterns.map(row => ({ value: row[field], labels: labelsOf(reading, row) })),
+function perPattern(field: 'count' | 'open' | 'backlog', name: string, help: string): Family {
+  return family([name, help], ({ patterns }) =>
+    patterns.map(({ row, sharedLabels }) => ({ value: row[field], sharedLabels })),
+  );
+}
+
+/** Has a series only for the patterns that have the fault. */
+function perFault(field: 'errors' | 'stuck' | 'unhandled', name: string, help: string): Family {
+  return family([name, help], ({ patterns }) =>
+    patterns.filter(({ row }) => row[field]).map(({ row, sharedLabels }) => ({ value: row[field]!, sharedLabels })),
   );
 }
 
@@ -110,21 +132,6 @@ const deliveryLabelsOf = ({ instance }: Reading, { pattern, queue, service }: De
   ...(queue !== undefined && { queue }),
   ...(service !== undefined && { to_service: service }),
 });
-
-/** Has a series for each row that can have the field, even while it is absent. */
-function perOptional(
-  field: 'stuck' | 'unhandled',
-  canHave: (row: PatternStatistics) => boolean,
-  definition: Definition,
-): Family {
-  return family(definition, reading =>
-    reading.statistics.patterns
-      .filter(canHave)
-      .map(row => ({ value: row[field] ?? 0, labels: labelsOf(reading, row) })),
-  );
-}
-
-const isEmitted = ({ kind, direction }: PatternStatistics): boolean => kind === 'event' && direction === 'sent';
 
 function perDelivery(definition: Definition, valueOf: (row: DeliveryStatistics) => number): Family {
   return family(definition, reading =>
@@ -141,20 +148,19 @@ function failuresOf(reading: Reading): Series[] {
   );
 }
 
-function histogramOf(reading: Reading, row: PatternStatistics): Series[] {
-  if (row.latency === undefined) return [];
-  const labels = labelsOf(reading, row);
-  let total = 0;
-  const buckets = row.latency.buckets.map((count, i) => {
-    total += count;
-    const le = i < LATENCY_BOUNDS_MS.length ? LATENCY_BOUNDS_MS[i] / 1_000 : '+Inf';
-    return { metricName: `${DURATION}_bucket`, value: total, labels: { ...labels, le } };
-  });
-  return [
-    ...buckets,
-    { metricName: `${DURATION}_sum`, value: row.latency.sumMs / 1_000, labels },
-    { metricName: `${DURATION}_count`, value: total, labels },
-  ];
+function histogramsOf({ patterns }: Reading): Series[] {
+  const series: Series[] = [];
+  for (const { row, sharedLabels } of patterns) {
+    if (row.latency === undefined) continue;
+    let total = 0;
+    row.latency.buckets.forEach((count, i) => {
+      total += count;
+      series.push({ metricName: BUCKET, value: total, labels: BUCKET_LABELS[i], sharedLabels });
+    });
+    series.push({ metricName: `${DURATION}_sum`, value: row.latency.sumMs / 1_000, sharedLabels });
+    series.push({ metricName: `${DURATION}_count`, value: total, sharedLabels });
+  }
+  return series;
 }
 
 export const FAMILIES: readonly Family[] = [
@@ -175,14 +181,11 @@ export const FAMILIES: readonly Family[] = [
     { value: instance.startedAt / 1_000 },
   ]),
   perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
-  perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
+  perFault('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
   perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
   perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler or a member, or for a retry.'),
-  perOptional('stuck', row => row.direction === 'handled', [
-    'gwyh_pattern_stuck',
-    'Handlers that run far longer than usual.',
-  ]),
-  perOptional('unhandled', isEmitted, ['gwyh_pattern_unhandled_total', 'Emitted events that no member handles.']),
+  perFault('stuck', 'gwyh_pattern_stuck', 'Handlers that run far longer than usual.'),
+  perFault('unhandled', 'gwyh_pattern_unhandled_total', 'Emitted events that no member handles.'),
   perDelivery(['gwyh_delivery_waiting', 'Events that wait for a queue group or service.'], row => row.waiting),
   perDelivery(
     ['gwyh_delivery_waiting_for_key', 'Events that wait for an earlier one of their key.'],
@@ -196,7 +199,7 @@ export const FAMILIES: readonly Family[] = [
     type: 'histogram',
     help: "Time until a request's first reply, or the end of an event handler.",
     aggregator: 'sum',
-    seriesOf: reading => reading.statistics.patterns.flatMap(row => histogramOf(reading, row)),
+    seriesOf: histogramsOf,
   },
   family(['gwyh_member_avoided', "1 for each member that this node's requests avoid.", 'max'], ({ statistics }) =>
     statistics.avoided.map(({ id, service = '', host = '', reason }) => ({

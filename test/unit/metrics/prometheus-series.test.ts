@@ -42,14 +42,14 @@ const row = (kind, direction, own) => ({
   kind,
   direction,
   pattern: 'a',
-  count: 0,
+  count: 3,
   errors: 0,
   open: 0,
   backlog: 0,
   ...own,
 });
 
-it('exports stuck handlers and unhandled events for the patterns that can have them, even at zero', async () => {
+it('exports stuck handlers and unhandled events only for the patterns that have them', async () => {
   const patterns = [
     row('event', 'handled', { stuck: 2, latency: { buckets: [1], sumMs: 250 } }),
     row('request', 'handled'),
@@ -58,7 +58,7 @@ it('exports stuck handlers and unhandled events for the patterns that can have t
   ];
   const { read } = setUp({ patterns });
   const handler = 'kind=event direction=handled pattern=a';
-  expect(await read('pattern_stuck')).toEqual([`${handler} 2`, 'kind=request direction=handled pattern=a 0']);
+  expect(await read('pattern_stuck')).toEqual([`${handler} 2`]);
   expect(await read('pattern_unhandled_total')).toEqual(['kind=event direction=sent pattern=a 3']);
   expect(await read('pattern_duration_seconds')).toEqual([
     `${handler} le=0.00025 1`,

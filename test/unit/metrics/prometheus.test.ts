@@ -97,7 +97,9 @@ it('reports each pattern with escaped labels and a cumulative histogram, also ac
     [registry, 1],
     [AggregatorRegistry.aggregate([worker, worker]), 2],
   ]) {
-    expect((await source.metrics()).split('\n')).toEqual(
+    // The order of labels means nothing.
+    const text = (await source.metrics()).replaceAll(/\{(le="[^"]*"),(.*)\}/g, '{$2,$1}');
+    expect(text.split('\n')).toEqual(
       expect.arrayContaining([
         `gwyh_pattern_messages_total{${labels}} ${n}`,
         `gwyh_pattern_duration_seconds_bucket{${labels},le="0.025"} 0`,
@@ -107,6 +109,19 @@ it('reports each pattern with escaped labels and a cumulative histogram, also ac
       ]),
     );
   }
+});
+
+it('has no series for a handler without messages, or for errors before the first', async () => {
+  nodes[1].serve('idle', request => request.end());
+  nodes[1].serve('healthy', request => request.end());
+  nodes[1].serve('broken', request => request.fail(new Error('broken')));
+  registerGwyhMetrics({ node: nodes[1] }, { registry });
+  registry.setDefaultLabels({ app: 'shop', kind: 'overridden' });
+  await network.until(Promise.allSettled(['healthy', 'broken'].map(name => node.request(name, new Uint8Array()))));
+  const text = await registry.metrics();
+  const patternsOf = name => text.match(new RegExp(`(?<=^gwyh_pattern_${name}.*pattern=")\\w+`, 'gm'));
+  expect(['messages', 'errors', 'stuck'].map(patternsOf)).toEqual([['healthy', 'broken'], ['broken'], null]);
+  expect(text).toMatch(/^gwyh_pattern_errors_total\{app="shop",gwyh_cluster="default",[^,]*,kind="request",/m);
 });
 
 it('converts to seconds and aggregates workers', async () => {
@@ -133,7 +148,8 @@ it('works with a cleared registry and with OpenMetrics', async () => {
   registerGwyhMetrics({ node }, { registry });
   registry.clear();
   registerGwyhMetrics({ node }, { registry });
-  node.serve('a', () => {});
+  node.serve('a', request => request.end());
+  await network.until(node.request('a', new Uint8Array()));
   expect(await registry.metrics()).toMatch(/^gwyh_missed_total\{.*^gwyh_pattern_messages_total\{/ms);
   expect(() => registerGwyhMetrics(node)).toThrow('({ node })');
 });
