@@ -19,16 +19,16 @@ export function writeLoneSurrogates(text: string, bytes: Uint8Array, start: numb
 }
 
 /** Decodes UTF-8 that may contain lone surrogates. */
-export function decodeText(bytes: Buffer): string {
-  const text = bytes.toString('utf8');
+export function decodeText(bytes: Buffer, start: number, end: number): string {
+  const text = bytes.toString(undefined, start, end);
   if (!text.includes('\ufffd')) return text;
   const parts: string[] = [];
-  let from = 0;
-  for (let at = 0; at + 2 < bytes.length; at++) {
+  let from = start;
+  for (let at = start; at + 2 < end; at++) {
     if (bytes[at] !== 0xed || (bytes[at + 1]! & 0xe0) !== 0xa0 || (bytes[at + 2]! & 0xc0) !== 0x80) continue;
     const code = 0xd000 | ((bytes[at + 1]! & 0x3f) << 6) | (bytes[at + 2]! & 0x3f);
     parts.push(bytes.toString('utf8', from, at), String.fromCharCode(code));
     from = at + 3;
   }
-  return parts.join('') + bytes.toString('utf8', from);
+  return parts.join('') + bytes.toString('utf8', from, end);
 }
