@@ -2,7 +2,7 @@ import type { NodeId } from '../../../engine/index.js';
 import type { Expectation } from '../../config/expected-groups.js';
 import type { Catalog } from '../../routing/directory/profile.js';
 import type { Vacancy } from '../../messaging/group-messages.js';
-import { compilePattern } from '../../messaging/wildcards.js';
+import { compilePattern, PatternIndex } from '../../base/wildcards.js';
 import { LookupCache } from '../../base/lookup-cache.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 import type { RouteQuery } from '../../routing/load-balancing/router.js';
@@ -69,6 +69,7 @@ export class KnownGroups {
   version = 0;
   private readonly expected = new Map<string, Expected>();
   private readonly subscriptions = new Map<string, Subscription>();
+  private index: PatternIndex<Subscription> | undefined;
   private readonly byMember = new Map<NodeId, Membership>();
   /** The same for the subscriptions of each member's service. */
   private readonly byReplica = new Map<NodeId, Membership>();
@@ -172,7 +173,7 @@ export class KnownGroups {
       this.subscriptions.delete(subscription.id);
       forgotten.push(subscription);
     }
-    if (forgotten.length > 0) this.cached.clear();
+    if (forgotten.length > 0) this.forgetLookups();
     return forgotten.filter(isGeneral);
   }
 
@@ -190,7 +191,7 @@ export class KnownGroups {
   findGaps(chosen: readonly Subscription[], pattern: string, zones: readonly string[] | undefined): readonly Arrears[] {
     const groups = new Set(chosen.filter(each => takes(each, pattern, zones)).map(each => each.group));
     if (groups.size === 0) return NONE;
-    const subscribed = [...this.subscriptions.values()].filter(each => takes(each, pattern, zones));
+    const subscribed = this.taking(pattern, zones);
     const taking = [...subscribed, ...this.expecting(pattern)];
     return this.find(pattern, zones)
       .filter(({ group }) => groups.has(group))
@@ -202,8 +203,7 @@ export class KnownGroups {
 
   private match(pattern: string, zones: readonly string[] | undefined, service: string | undefined): Destination[] {
     const patternsByGroup = new Map<string, Set<string>>();
-    for (const each of this.subscriptions.values()) {
-      if (!takes(each, pattern, zones, service)) continue;
+    for (const each of this.taking(pattern, zones, service)) {
       patternsByGroup.set(each.group, (patternsByGroup.get(each.group) ?? new Set<string>()).add(each.pattern));
     }
     const expected = this.expecting(pattern).filter(each => service === undefined || each.service === service);
@@ -215,6 +215,16 @@ export class KnownGroups {
       const destination = { routeId, group, pattern, zones, timeoutMs };
       return patterns.length > 0 ? destination : { ...destination, isProvisional: true, accepts: () => false };
     });
+  }
+
+  private taking(pattern: string, zones: readonly string[] | undefined, service?: string): Subscription[] {
+    this.index ??= PatternIndex.of(this.subscriptions.values(), each => each.pattern);
+    return this.index.find(pattern).filter(each => takes(each, pattern, zones, service));
+  }
+
+  private forgetLookups(): void {
+    this.index = undefined;
+    this.cached.clear();
   }
 
   private expecting(pattern: string): Expected[] {
@@ -240,7 +250,7 @@ export class KnownGroups {
     const subscription = { id, group, pattern, zone, service, matches, members: 0, since: Infinity };
     this.subscriptions.set(id, subscription);
     this.version++;
-    this.cached.clear();
+    this.forgetLookups();
     return subscription;
   }
 }

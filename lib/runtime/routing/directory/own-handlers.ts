@@ -12,9 +12,9 @@ import { OwnGroups } from './own-groups.js';
 import type { ShutdownState } from '../../base/shutdown-state.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { type HandlerName, handlerName } from '../../messaging/messages.js';
-import { Catalog, compileName, type Profile } from './profile.js';
+import { Catalog, findPattern, indexNames, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from '../../messaging/request-types.js';
-import { hasWildcards } from '../../base/wildcards.js';
+import { hasWildcards, type PatternIndex } from '../../base/wildcards.js';
 import type { MemberName } from '../../members/member-info.js';
 
 /** With the tags, a profile must fit a message to a node of any `maxMessageBytes`. */
@@ -28,7 +28,7 @@ export interface Registration extends Account {
   readonly runsApplicationCode: boolean;
   readonly concurrency: number;
   readonly waiting: { begin(): void; end(): void } | undefined;
-  readonly matches: ((name: HandlerName) => boolean) | undefined;
+  readonly isPattern: boolean;
   readonly meter: Meter | undefined;
   /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
   replyBytes: number;
@@ -42,6 +42,7 @@ export class OwnHandlers {
   private readonly byFullName = new Map<string, Registration>();
   private advertisedBytes = 0;
   private cachedProfile: Profile | undefined;
+  private patterns: PatternIndex<string> | undefined;
 
   constructor(
     readonly name: MemberName,
@@ -68,9 +69,8 @@ export class OwnHandlers {
     const isDraining = this.shutdown.hasReached('draining');
     const names: string[] = [];
     const patterns: string[] = [];
-    for (const [fullName, { isAdvertised, isListedWhileDraining, matches }] of this.byFullName) {
-      if (isAdvertised && (isListedWhileDraining || !isDraining))
-        (matches === undefined ? names : patterns).push(fullName);
+    for (const [fullName, { isAdvertised, isListedWhileDraining, isPattern }] of this.byFullName) {
+      if (isAdvertised && (isListedWhileDraining || !isDraining)) (isPattern ? patterns : names).push(fullName);
     }
     if (isDraining && this.advertisesNames) names.push(DRAINING_KEY);
     const interest = this.settings.observer ? undefined : this.interest.current;
@@ -92,8 +92,8 @@ export class OwnHandlers {
       const fix = `a node advertises at most ${MAX_ADVERTISED_BYTES} bytes of names. Serve a wildcard pattern instead.`;
       throw new GwyhArgumentError('name', name, fix);
     }
-    const matches = wildcards && hasWildcards(name) ? compileName(fullName) : undefined;
-    const pattern = patternOfName(fullName, matches !== undefined);
+    const isPattern = Boolean(wildcards) && hasWildcards(name);
+    const pattern = patternOfName(fullName, isPattern);
     // The handlers of a queue group are listed by the layer that runs them.
     const listing = pattern?.kind === 'request' ? this.meters.addHandler(pattern) : undefined;
     const registration = {
@@ -104,7 +104,7 @@ export class OwnHandlers {
       runsApplicationCode: isApplicationNamespace(namespace),
       concurrency: options.concurrency ?? Infinity,
       waiting: options.waiting,
-      matches,
+      isPattern,
       meter: listing?.meter,
       bytes: 0,
       replyBytes: 0,
@@ -124,8 +124,11 @@ export class OwnHandlers {
   find(name: HandlerName): Registration | undefined {
     const exact = this.byFullName.get(name.fullName);
     if (exact !== undefined) return exact;
-    for (const registration of this.byFullName.values()) if (registration.matches?.(name)) return registration;
-    return undefined;
+    this.patterns ??= indexNames(
+      [...this.byFullName].flatMap(([fullName, { isPattern }]) => (isPattern ? fullName : [])),
+    );
+    const pattern = findPattern(this.patterns, name);
+    return pattern === undefined ? undefined : this.byFullName.get(pattern);
   }
 
   setTags(tags: Tags): void {
@@ -135,6 +138,7 @@ export class OwnHandlers {
 
   changed(): void {
     this.cachedProfile = undefined;
+    this.patterns = undefined;
     this.onChange();
   }
 

@@ -3,10 +3,10 @@ import { parseJson } from '../../base/parse-json.js';
 import { DRAINING_KEY } from '../../base/reserved-names.js';
 import { isTags, NO_TAGS, type Tags } from '../../config/tags.js';
 import type { HandlerName } from '../../messaging/messages.js';
-import { compilePattern } from '../../base/wildcards.js';
+import { PatternIndex } from '../../base/wildcards.js';
 import { type Handling, parseHandling } from './handling.js';
 import { applyEdits, findEdits } from './catalog-edits.js';
-import { APPLICATION_LANE, Interest, isStrings } from './interest.js';
+import { APPLICATION_LANE, Interest, isStrings, LaneInterest } from './interest.js';
 import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
 import type { PatternInfo } from '../../monitoring/statistics/statistics-types.js';
 import type { MemberName } from '../../members/member-info.js';
@@ -26,8 +26,10 @@ const NEWLINE = 10;
 
 /** The names that a member advertises, each with its namespace. Replicas share one catalog. */
 export class Catalog {
+  /** What the member's handlers outside groups listen to. Undefined if the catalog does not list them. */
+  readonly plain: LaneInterest | undefined;
   private readonly names: ReadonlySet<string>;
-  private readonly patterns: readonly ((handler: HandlerName) => boolean)[];
+  private patterns: PatternIndex<string> | undefined;
 
   /** @param json The encoded form. Members pass it on unchanged, with any fields of a later version. */
   constructor(
@@ -39,7 +41,8 @@ export class Catalog {
     readonly json = JSON.stringify({ names, patterns: patternNames, interest, ...handling }),
   ) {
     this.names = new Set(names);
-    this.patterns = patternNames.map(compileName);
+    const lane = handling.plain ? new LaneInterest(0, handling.plain) : interest?.lanes.get(APPLICATION_LANE);
+    this.plain = lane?.patterns && lane;
   }
 
   /** Whether the member has withdrawn its names or groups. */
@@ -48,12 +51,18 @@ export class Catalog {
   }
 
   serves(handler: HandlerName): boolean {
-    return this.names.has(handler.fullName) || this.patterns.some(matches => matches(handler));
+    if (this.servesExactly(handler.fullName)) return true;
+    this.patterns ??= indexNames(this.patternNames);
+    return findPattern(this.patterns, handler) !== undefined;
+  }
+
+  servesExactly(fullName: string): boolean {
+    return this.names.has(fullName);
   }
 
   /** The patterns of the member's handlers, as the statistics list them. */
   listHandlers(): PatternInfo[] {
-    const plain = this.handling.plain ?? this.interest?.lanes.get(APPLICATION_LANE)?.patterns;
+    const plain = this.plain?.patterns;
     return [
       ...this.namesIn('').flatMap(({ fullName, isPattern }) => patternOfName(fullName, isPattern) ?? []),
       ...(plain?.names ?? []).map(pattern => ({ kind: 'event' as const, pattern })),
@@ -107,12 +116,14 @@ export function profileRecord(
   };
 }
 
-/** Returns a test for the names that a pattern matches within its namespace. */
-export function compileName(fullName: string): (handler: HandlerName) => boolean {
-  const split = fullName.indexOf('\0');
-  const namespace = fullName.slice(0, split);
-  const matches = compilePattern(fullName.slice(split + 1));
-  return handler => handler.namespace === namespace && matches(handler.name);
+/** Indexes full names by the part behind their namespace. */
+export function indexNames(fullNames: Iterable<string>): PatternIndex<string> {
+  return PatternIndex.of(fullNames, fullName => fullName.slice(fullName.indexOf('\0') + 1));
+}
+
+/** The first full name that matches the handler's name within its namespace. */
+export function findPattern(index: PatternIndex<string>, { namespace, name }: HandlerName): string | undefined {
+  return index.find(name).find(fullName => fullName.startsWith(`${namespace}\0`));
 }
 
 /** The bodies of `have` or `want` messages. */

@@ -1,7 +1,8 @@
+import type { GwyhEngine } from '../../../engine/index.js';
 import { GwyhArgumentError } from '../../base/errors.js';
 import { NEST_NAMESPACE } from '../../base/reserved-names.js';
-import { NO_BYTES } from '../../messaging/messages.js';
-import type { MessagingParts } from '../messaging-parts.js';
+import type { Messenger } from '../../messaging/messenger.js';
+import type { Directory } from './directory.js';
 import type { Catalog } from './profile.js';
 
 /** Finds the `@MessagePattern()` that an event was probably meant for, without walking the members for each event. */
@@ -9,7 +10,7 @@ export class RequestPatterns {
   /** The distinct catalogs of the other members. Undefined until they are needed. */
   private catalogs: Catalog[] | undefined;
 
-  constructor(private readonly parts: Pick<MessagingParts, 'directory' | 'engine' | 'messenger'>) {}
+  constructor(private readonly parts: { directory: Directory; engine: GwyhEngine; messenger: Messenger }) {}
 
   /** Must be called when the state or the profile of a member has changed. */
   reset(): void {
@@ -27,9 +28,7 @@ export class RequestPatterns {
 
 /** A wildcard does not count, because it also matches events that were never meant for it. */
 export function servesExactly(catalog: Catalog, pattern: string): boolean {
-  const fullName = `${NEST_NAMESPACE}\0${pattern}`;
-  if (!catalog.serves({ namespace: NEST_NAMESPACE, name: pattern, fullName, prefix: NO_BYTES })) return false;
-  return catalog.namesIn(NEST_NAMESPACE).some(each => each.fullName === fullName && !each.isPattern);
+  return catalog.servesExactly(`${NEST_NAMESPACE}\0${pattern}`);
 }
 
 /** A broker would run the request handler. Whether one replica should do so, or all of them, cannot be known. */

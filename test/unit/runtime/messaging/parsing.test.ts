@@ -16,7 +16,7 @@ import {
   ProfileDecoder,
   profileRecord,
 } from '../../../../lib/runtime/routing/directory/profile.js';
-import { matchesPattern } from '../../../../lib/runtime/base/wildcards.js';
+import { matchesPattern, PatternIndex } from '../../../../lib/runtime/base/wildcards.js';
 
 const NAME = { service: 'users', host: 'users-0' };
 const OWNER = 'ab'.repeat(16);
@@ -95,6 +95,19 @@ it.each([
   ['>.b', []],
 ])('matches %s', (pattern, matches) => {
   expect(['a', 'ab', 'a.', 'a.b', 'a.>', 'a.b.c'].filter(each => matchesPattern(pattern, each))).toEqual(matches);
+});
+
+const sourceOf = pattern => pattern.replaceAll('.', '\\.').replaceAll('*', '[^.]+').replace(/>$/, '.+');
+
+it('finds the patterns that match a name, in the order in which they were added', () => {
+  const dotted = fc
+    .array(fc.constantFrom('a', 'b', '*', '>', ''), { minLength: 1, maxLength: 4 })
+    .map(t => t.join('.'));
+  const property = fc.property(fc.array(dotted, { maxLength: 200, size: 'max' }), dotted, (patterns, sent) => {
+    const expected = patterns.filter(pattern => new RegExp(`^${sourceOf(pattern)}$`).test(sent));
+    expect(PatternIndex.of(patterns, String).find(sent)).toEqual(expected);
+  });
+  fc.assert(property);
 });
 
 it.each(['role=api,q=a=b', ' role = "api", q=a=b,', '{"role":"api","q":"a=b"}'])('reads GWYH_TAGS=%s', GWYH_TAGS => {
