@@ -26,6 +26,7 @@ export function scriptNode(fields = {}) {
       return () => delete handlers[name];
     },
     trackGaps: () => ({ settleAll() {} }),
+    awaitFirstJoin() {},
     hasEnded: () => false,
     explainFailedJoin() {},
   };
