@@ -7,7 +7,7 @@ import { askMember, mapConcurrently, type MemberReport } from './survey.js';
 /** A member that takes longer counts as unknown, so that it does not hold up the command. */
 const TIMEOUT_MS = 2_000;
 
-interface MissingHandler {
+export interface MissingHandler {
   /** False if some member cannot say what it handles. */
   readonly isCertain: boolean;
   /** What the user may have meant. */

@@ -9,7 +9,7 @@ import {
 import { nearestName } from '../../runtime/internal.js';
 import type { GlobalFlags } from '../arguments.js';
 import { CommandError, Exit } from '../exit.js';
-import { searchHandler } from '../handler-search.js';
+import { type MissingHandler, searchHandler } from '../handler-search.js';
 import { messageOf, print, printError, shortId, toJson } from '../output.js';
 import { ASKING, BRIEF, join, visit } from '../visit.js';
 
@@ -75,7 +75,7 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
   });
 }
 
-function explainMissing(pattern: unknown, { isCertain, hint }: { isCertain: boolean; hint?: string }): string {
+function explainMissing(pattern: unknown, { isCertain, hint }: MissingHandler): string {
   const problem = isCertain
     ? `No member handles ${toJson(pattern)}.`
     : `No handler of ${toJson(pattern)} is known, but not every member lists its own.`;

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import * as timers from 'node:timers';
 import { DEFAULT_PORT } from './addresses.js';
 import type { Environment } from './option-reader.js';
 
@@ -8,9 +9,16 @@ const TEST_PORTS = 10_000;
 
 const WORKER_VARIABLES = ['JEST_WORKER_ID', 'VITEST_WORKER_ID', 'NODE_TEST_WORKER_ID'];
 
+const { setTimeout: realSetTimeout } = timers;
+
 /** Whether Jest, Vitest or `node --test` has started this process, or one of its ancestors. */
 export function isTestWorker(environment: Environment): boolean {
   return WORKER_VARIABLES.some(name => environment[name] !== undefined);
+}
+
+/** Whether a test has replaced the timers, so that none may ever fire. */
+export function hasFakeTimers(environment: Environment): boolean {
+  return setTimeout !== realSetTimeout && isTestWorker(environment);
 }
 
 /**

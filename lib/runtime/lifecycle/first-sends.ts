@@ -1,6 +1,6 @@
 import { put, Timer } from '../../engine/index.js';
 import { GwyhClosedError, GwyhNotReadyError } from '../base/errors.js';
-import { isTestWorker } from '../config/test-worker.js';
+import { hasFakeTimers, isTestWorker } from '../config/test-worker.js';
 import type { EarlyEvent, JoinWait } from '../events/emitter.js';
 import type { OutgoingEvent, OutgoingRoute } from '../groups/owner/outgoing-event.js';
 import { SILENCE_MS } from '../monitoring/warnings/connection-warnings.js';
@@ -42,8 +42,9 @@ export class FirstSends implements JoinWait {
   ) {
     const { network, isPeersDefault, isBindFlexible } = parts.settings;
     this.startedAt = network.now();
-    // A test may await an emit while its virtual network or its fake timers stand still.
+    // A test that asks for a free port would wait for a default seed that nobody binds.
     const isLoneTest = isPeersDefault && !isBindFlexible && isTestWorker(process.env);
+    // A test may await an emit while its virtual network stands still.
     this.expectsJoin = network === udpNetwork && !isLoneTest;
     if (network === udpNetwork) node.messaging.events.groupSender.holdJob = (event, now) => this.holdJob(event, now);
   }
@@ -55,7 +56,7 @@ export class FirstSends implements JoinWait {
 
   /** Call after an emit. Only an event that nothing on this node has taken may fail. */
   afterEmit(event?: EarlyEvent): Promise<void> | undefined {
-    if (this.isOver) return undefined;
+    if (this.isOver || hasFakeTimers(process.env)) return undefined;
     const { now } = this;
     const isStranded = !this.parts.joinState.hasJoined && this.isOverdue(now);
     if (isStranded && event === undefined) return undefined;
@@ -102,7 +103,7 @@ export class FirstSends implements JoinWait {
   }
 
   private holdJob(event: OutgoingEvent, now: number): Promise<void> | undefined {
-    if (!this.awaitsRegistration(event, now)) return undefined;
+    if (!this.awaitsRegistration(event, now) || hasFakeTimers(process.env)) return undefined;
     this.node.messaging.scheduler.after(this.timer, POLL_MS);
     return (this.jobs.get(event.route) ?? put(this.jobs, event.route, { event, ...Promise.withResolvers() })).promise;
   }

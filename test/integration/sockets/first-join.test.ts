@@ -1,5 +1,5 @@
 import 'reflect-metadata';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
@@ -87,8 +87,14 @@ it('an emit before the join fails if only a @MessagePattern() has its pattern', 
   await expect(lastValueFrom(client.emit('sum', {}))).rejects.toThrow('@MessagePattern()');
 });
 
-it.for([{ peers: [] }, { bind: undefined }, {}])('a lone instance with %o needs no timer', async (options, test) => {
+it.for([{ peers: [] }, { bind: undefined }, {}])('a lone instance with %o does not wait', async (options, test) => {
   const { node, emit } = await start(test, options);
+  const calls = Promise.all([emit('event', {}), new GwyhCache(node).invalidate('a')]);
+  expect(await Promise.race([calls, nextTurn('waiting')])).toEqual(['sent', undefined]);
+});
+
+it('an emit or invalidation under fake timers does not wait for the join', async test => {
+  const { node, emit } = await start(test, { peers: [await freeAddress()] });
   vi.useFakeTimers();
   try {
     expect(await emit('event', {})).toBe('sent');
