@@ -735,7 +735,7 @@ it('dashboard serves the members until Ctrl-C, and then leaves the cluster', asy
   let snapshot;
   async function meanwhile(line) {
     await cluster.pass(3_000);
-    snapshot = await (await fetch(new URL('/snapshot', JSON.parse(line).url))).text();
+    snapshot = await (await fetch(new URL('snapshot', JSON.parse(line).url))).text();
     pressCtrlC();
   }
   const { code } = await run('dashboard --port 0 --json', { meanwhile });

@@ -17,6 +17,12 @@ export function formatAge(ms: number): string {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }
 
+/** The local time of day, with the date unless that is today. */
+export function formatTime(at: number): string {
+  const date = new Date(at);
+  return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
+}
+
 export function formatRatio(ratio: number | undefined): string {
   return ratio === undefined ? '–' : `${formatNumber(100 * ratio)} %`;
 }

@@ -1,6 +1,7 @@
 import type { Snapshot } from '../snapshot.js';
 import { CachesView, describePartition } from './cache-view.js';
 import { byId, setText } from './elements.js';
+import { describeAllMissed } from './missed.js';
 import { NetworkView } from './network-view.js';
 import { drawTotals } from './totals.js';
 import { ServicesView } from './service-view.js';
@@ -37,13 +38,24 @@ function draw(): void {
   setText(byId('cluster'), snapshot.cluster);
   drawTotals(snapshot, view);
   setText(byId('partition'), describePartition(snapshot));
-  views[view].draw(snapshot);
+  setText(byId('missed-events'), describeAllMissed(snapshot.members));
+  keepingFocus(() => views[view].draw(snapshot));
+}
+
+/** If the change removes or disables the focused element, its panel takes the focus. */
+function keepingFocus(change: () => void): void {
+  const focused = document.activeElement;
+  const panel = focused?.closest('section');
+  change();
+  if (!focused?.isConnected || focused.matches(':disabled')) panel?.focus({ preventScroll: true });
 }
 
 async function refresh(): Promise<void> {
   const internal = byId<HTMLInputElement>('internal').checked ? 'shown' : 'hidden';
   try {
     const response = await fetch(`snapshot?internal=${internal}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    // Another dashboard has been started on this port.
+    if (response.status === 403) return setText(byId('alert'), await response.text());
     snapshot = (await response.json()) as Snapshot;
   } catch {
     return setText(byId('alert'), 'The dashboard process does not answer. Showing the last known state.');

@@ -4,6 +4,7 @@ import { byId, fillFrom, onRowSelected, setChildren, setText, setTitle, syncChil
 import { formatAge, formatCache, formatMs, formatNumber, formatRatio, plural } from './format.js';
 import { drawProblems } from './problems.js';
 import { drawRow, markSelected } from './rows.js';
+import { Selection } from './selection.js';
 import { drawGraph } from './service-graph.js';
 
 const CHARTS: readonly Chart<keyof ServiceFigures>[] = [
@@ -27,20 +28,20 @@ const VERBS = { handled: { event: 'handles', request: 'serves' }, sent: { event:
 
 /** Who calls whom, and the replicas of one service. Until the user selects one, that is the one with the worst problem. */
 export class ServicesView {
-  private chosen: string | undefined;
+  private readonly chosen = new Selection<string>('services');
 
   constructor(redraw: () => void) {
     const select = (name: string | undefined): void => {
-      if (name === undefined || name === this.chosen) return;
-      this.chosen = name;
+      if (name === undefined || name === this.chosen.value) return;
+      this.chosen.value = name;
       redraw();
     };
-    onRowSelected(byId('services'), select);
+    onRowSelected(byId('service-list'), select);
     byId('boxes').addEventListener('click', ({ target }) => select((target as Element).closest('button')?.dataset.key));
   }
 
   draw({ services, flows, deliveries, caches, internalPatterns }: Snapshot): void {
-    const selected = services.find(({ name }) => name === this.chosen) ?? services.at(0);
+    const selected = services.find(({ name }) => name === this.chosen.value) ?? services.at(0);
     const patterns = selected?.patterns ?? [];
     byId('internal-choice').hidden = internalPatterns === 0;
     setText(byId('internal-count'), `Show ${plural(internalPatterns, 'internal pattern')}`);
@@ -70,7 +71,7 @@ function drawCacheLinks(caches: readonly ChartedCache[]): void {
 
 function drawList(services: readonly ChartedService[], selected: ChartedService | undefined): void {
   const names = services.map(({ name }) => name);
-  syncChildren(byId('services'), 'tr', names).forEach((row, i) => {
+  syncChildren(byId('service-list'), 'tr', names).forEach((row, i) => {
     const { name, healthy, replicas, problems, handled, sent, side } = services[i];
     const rates = [handled, sent].map(figures => formatNumber(figures?.perSecond));
     const cells = [

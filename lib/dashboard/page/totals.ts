@@ -1,9 +1,10 @@
 import type { MemberView, Snapshot } from '../snapshot.js';
 import { byId, fillFrom, setText, syncChildren } from './elements.js';
-import { formatBytes, formatNumber } from './format.js';
-import { isLive } from './panels.js';
+import { formatBytes, formatNumber, markOf } from './format.js';
 
 type Total = [id: string, label: string, value: { text: string; isRaised?: boolean }, onlyIn?: string];
+
+const isLive = ({ state }: MemberView): boolean => state === 'up' || state === 'suspect';
 
 /** Draws the figures of the whole cluster in the header. */
 export function drawTotals({ members: all, services, deliveries }: Snapshot, view: string): void {
@@ -22,8 +23,9 @@ export function drawTotals({ members: all, services, deliveries }: Snapshot, vie
   };
   const givenUp = deliveries.flatMap(each => Object.values(each.givenUp)).reduce((sum, count) => sum + count, 0);
   const totals: Total[] = [
-    ['up', 'Up', sumOf(member => member.state === 'up')],
-    ['suspect', 'Suspect', sumOf(member => member.state === 'suspect')],
+    ['up', 'Up', sumOf(member => markOf(member) === 'up')],
+    // A member that does not answer can stay `up` for long, if nobody is left to report its failure.
+    ['suspect', 'Suspect', sumOf(member => ['suspect', 'unknown'].includes(markOf(member)))],
     ['down', 'Down', sumOf(member => member.state === 'down')],
     ['requests', 'Requests/s', rateOf('request'), 'services'],
     ['events', 'Events/s', rateOf('event'), 'services'],

@@ -79,8 +79,8 @@ const CHECKS = {
     const dashboard = await startDashboard(a);
     onTestFinished(() => dashboard.close());
     const get = async path => (await fetch(new URL(path, dashboard.url))).text();
-    expect(await get('/')).toContain('<html');
-    await expect.poll(() => get('/snapshot'), WAIT).toContain(b.id);
+    expect(await get('')).toContain('<html');
+    await expect.poll(() => get('snapshot'), WAIT).toContain(b.id);
   },
   // The only entry point that opens no socket.
   async './testing'({ createTestCluster }) {

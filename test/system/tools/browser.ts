@@ -56,7 +56,7 @@ export function unreadableLabels() {
 /** The problems and errors whose text does not fit their element, or whose element is wider than its panel. */
 export function cutOffTexts() {
   return page.$$eval(
-    '#boxes button, #boxes .problems > *, #services td, #service-problems li, #errors li, #deliveries td, [data-view=caches] td, .scroll',
+    '#boxes button, #boxes .problems > *, #service-list td, #service-problems li, #errors li, #deliveries td, [data-view=caches] td, .scroll',
     all =>
       all
         .filter(

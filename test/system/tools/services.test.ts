@@ -87,7 +87,7 @@ it('shows the traffic and caches of ten processes, and a slow, a flushing and a 
   await page.click('#boxes [data-key=users]');
   await expect.poll(firstReplica).toMatchObject({ name: members[2].host, state: 'down' });
   expect(await page.textContent('#boxes [data-key=users] .health')).toBe('2 of 3 healthy');
-  expect(await page.textContent('#services tr:last-child td')).toBe('gateway');
+  expect(await page.textContent('#service-list tr:last-child td')).toBe('gateway');
   await page.click('#to-network');
   await screenshots('network-10');
   expect(errors).toEqual([]);

@@ -13,9 +13,11 @@ async function open(options = {}) {
   const dashboard = await startDashboard(node, options);
   onTestFinished(dashboard.close);
   const ask = async (method, path) => {
-    const headers = { origin: dashboard.url.slice(0, -1) };
+    const headers = { origin: new URL(dashboard.url).origin };
     const response = await new Promise((resolve, reject) =>
-      request(dashboard.url, { method, path, headers, agent: false }, resolve).on('error', reject).end(),
+      request(dashboard.url + path.slice(1), { method, headers, agent: false }, resolve)
+        .on('error', reject)
+        .end(),
     );
     return { status: response.statusCode, headers: response.headers, body: await text(response) };
   };
@@ -53,9 +55,9 @@ it('sends a probe for the page and for the application', async () => {
   const { ask, dashboard, snapshot } = await open();
   vi.spyOn(GwyhInspector.prototype, 'probe').mockResolvedValue('p');
   expect(await ask('POST', '/probe?member=a')).toMatchObject({ status: 200, body: '' });
-  expect((await snapshot()).probeOrigin).toBe('a');
+  expect((await snapshot()).probe.originId).toBe('a');
   await dashboard.probe('b');
-  expect((await snapshot()).probeOrigin).toBe('b');
+  expect((await snapshot()).probe.originId).toBe('b');
 });
 
 it.each([false, true])(

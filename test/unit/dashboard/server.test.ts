@@ -31,10 +31,34 @@ it.each([
 ])('answers %s and %j with %i', async (line, headers, status) => {
   run.mockClear();
   const [method, path] = line.split(' ');
-  const options = { method, path, headers: { host: 'localhost:8000', ...headers } };
+  const options = {
+    method,
+    path: new URL(dashboard.url).pathname + path.slice(1),
+    headers: { host: 'localhost:8000', ...headers },
+  };
   const response = await new Promise(resolve => request(dashboard.url, options, resolve).end());
   expect(response.resume().statusCode).toBe(status);
   expect(run).toHaveBeenCalledTimes(method === 'POST' && status === 200 ? 1 : 0);
+});
+
+it('answers nothing without its token, which differs with each start', async () => {
+  run.mockClear();
+  const other = await startDashboard(node);
+  await other.close();
+  const { origin, pathname } = new URL(dashboard.url);
+  expect(pathname).toMatch(/^\/[0-9a-f]{32}\/$/);
+  for (const base of ['/', `${pathname.slice(0, -2)}/`, new URL(other.url).pathname]) {
+    for (const [method, path] of [
+      ['GET', ''],
+      ['GET', 'snapshot'],
+      ['POST', 'probe'],
+      ['POST', 'action?label=run'],
+    ]) {
+      const response = await fetch(origin + base + path, { method, headers: { origin } });
+      expect([response.status, await response.text()]).toEqual([403, expect.stringContaining('whole address')]);
+    }
+  }
+  expect(run).not.toHaveBeenCalled();
 });
 
 it('names the fix for a port in use', async () => {

@@ -4,16 +4,16 @@ import os from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stepClock } from './clock.mjs';
 import { GwyhClientProxy, GwyhNode, GwyhServer } from 'nestjs-gwyh';
-import { GwyhCache } from 'nestjs-gwyh/cache';
+import { GwyhCache, GwyhKeyvStore } from 'nestjs-gwyh/cache';
 import { throwError } from 'rxjs';
 
-/** Each has service, host and zone, and may have `serves`, `handles`, `sends`, `emits` and `cache`. */
+/** Each has service, host and zone, and may have `serves`, `handles`, `sends`, `emits`, `cache` and `keyv`. */
 const members = JSON.parse(process.argv[2]);
 const logger = { log() {}, warn() {}, error() {} };
 const nodes = [];
 process.stdin.setMaxListeners(0);
 
-for (const { service, host, zone, serves = {}, handles = {}, sends = {}, emits = {}, cache } of members) {
+for (const { service, host, zone, serves = {}, handles = {}, sends = {}, emits = {}, cache, keyv } of members) {
   os.hostname = () => host;
   syncBuiltinESMExports();
   const seeds = process.env.GWYH_PEERS === '[]' && nodes[0] ? { peers: nodes[0].toJSON().address } : {};
@@ -28,6 +28,7 @@ for (const { service, host, zone, serves = {}, handles = {}, sends = {}, emits =
   for (const [pattern, rate] of Object.entries(sends)) repeat(rate, () => send(pattern));
   for (const [pattern, rate] of Object.entries(emits)) repeat(rate, () => client.emit(pattern, 'private payload'));
   if (cache) useCache(node, cache);
+  if (keyv) useKeyv(node, keyv);
 }
 // A cache that joins slowly during traffic can stay behind for 30 s.
 if (process.env.GWYH_PEERS !== '[]')
@@ -51,6 +52,16 @@ function useCache(node, { reads, invalidations }) {
     stepClock(6_000);
     while (cache.has('private:flushed')) await delay(10);
     console.log(`stepped ${++steps}`);
+  });
+}
+
+/** Each tenth read is of a new key. */
+function useKeyv(node, { reads }) {
+  const store = new GwyhKeyvStore(node);
+  let count = 0;
+  repeat(reads / 10, async () => {
+    const key = `private:${node.id}:${count++}`;
+    for (let i = 0; i < 10; i++) if ((await store.get(key)) === undefined) await store.set(key, 'private value');
   });
 }
 

@@ -11,8 +11,8 @@ const hidden = () => attributes('#no-caches[hidden], #cache-details[hidden]', 'i
 it('says that there are no caches until one is reported', async () => {
   const page = await open();
   expect(hidden()).toEqual(['cache-details']);
-  await page.show({ caches: [cache('shop', { type: undefined })] });
-  expect([hidden(), text('#cache-name')]).toEqual([['no-caches'], 'Cache of shop']);
+  await page.show({ caches: [cache('shop')] });
+  expect([hidden(), text('#cache-name')]).toEqual([['no-caches'], 'GwyhCache of shop']);
   await page.show({});
   expect([hidden(), cells('#cache-list tr')]).toEqual([['cache-details'], []]);
 });
@@ -23,7 +23,7 @@ it('lists each cache with its problems, its figures and its most frequent flushe
   await open(
     cache('shop', { replicas, problems, figures: FIGURES, entries: 1_200, flushes: { join: 1, freeze: 4, gap: 2 } }),
     cache('blog', { type: 'GwyhKeyvStore', figures: FIGURES }),
-    cache('old', { type: undefined }),
+    cache('new'),
   );
   expect(cells('#cache-list tr')).toEqual([
     [
@@ -38,7 +38,7 @@ it('lists each cache with its problems, its figures and its most frequent flushe
       '4 freeze, 2 gap, 1 join',
     ],
     ['blog', 'ok', 'GwyhKeyvStore', '0 of 0', '90 %', '–', '50', '5', '0'],
-    ['old', 'no figures', '–', '0 of 0', '–', '–', '–', '–', '–'],
+    ['new', 'no figures', 'GwyhCache', '0 of 0', '–', '–', '–', '–', '0'],
   ]);
   expect(attributes('#cache-list tr', 'data-level')).toEqual(['warn', 'ok', 'unknown']);
 });

@@ -57,6 +57,9 @@ it('says when the node is alone or the server does not answer, and keeps the las
   expect([text('#alert'), text('#cluster')]).toEqual([expect.stringContaining('does not answer'), 'shop']);
   await page.show({ cluster: 'new' });
   expect([text('#alert'), text('#cluster')]).toEqual(['', 'new']);
+  page.fetch.mockResolvedValueOnce({ status: 403, text: async () => 'Open the whole address.' });
+  await page.show({});
+  expect([text('#alert'), text('#cluster')]).toEqual(['Open the whole address.', 'new']);
 });
 
 it('reports a snapshot that it cannot draw, and goes on', async () => {
@@ -73,6 +76,13 @@ it('shows markup as text, escapes control characters, and leaves unchanged text 
   expect(text('#cluster')).toBe('<b>a</b>\\u001b\\u202e\n');
   await page.show({ cluster });
   expect(find('#cluster').firstChild).toBe(firstChild);
+});
+
+it('escapes control characters in tooltips', async () => {
+  await openPage('#network', { members: [member('m', { name: 'a\u202e', service: 'b\u202e', hostname: 'c\u202e' })] });
+  const titles = [...document.querySelectorAll('[title]')].map(({ title }) => title).join();
+  expect(titles).toContain('\\u202e');
+  expect(titles).not.toContain('\u202e');
 });
 
 it('the totals of the network add up the members, without visitors', async () => {
@@ -97,6 +107,8 @@ it('the totals of the network add up the members, without visitors', async () =>
   await page.show({ members: [member('a', { missed: 4 }), member('b'), member('c', { state: 'down' })] });
   expect(totals()).toMatchObject({ Down: '1', 'Emitted/s': '–', Missed: '≥ 4' });
   expect(attributes('#suspect.raised, #down.raised, #missed.raised', 'id')).toEqual(['down', 'missed']);
+  await page.show({ members: [member('a', { problem: 'no answer' })] });
+  expect(totals()).toMatchObject({ Up: '0', Suspect: '1' });
   await page.show({});
   expect(totals()).toMatchObject({ Up: '0', Missed: '0' });
 });

@@ -2,7 +2,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { attributes, cells, find, openPage, setSize, text, texts } from './open-page.js';
 import { member } from './views.js';
 
-const open = (members, probeOrigin?) => openPage('#network', { members, probeOrigin });
+const PROBE = { originName: 'ash', sentAt: Date.now(), targets: 3, reached: 0, maxHops: 0 };
+const open = (members, originId?) => openPage('#network', { members, probe: originId && { ...PROBE, originId } });
 const named = (...names) => names.map(name => member(name));
 const many = count => Array.from({ length: count }, (_, i) => member(`m${i}`));
 const listed = () => texts('#members td:first-child');
@@ -18,7 +19,7 @@ describe('the table of members', () => {
     await open([member(name, rates), member('b', { problem }), member('a', { state: 'suspect', problem })]);
     expect(cells('#members tr')).toEqual([
       ['a', 'eu', 'suspect', ...Array(5).fill('–')],
-      ['b', 'eu', 'up, no answer', ...Array(5).fill('–')],
+      ['b', 'eu', 'no answer', ...Array(5).fill('–')],
       ['checkout-7d…-x2k4q', 'eu', 'up', '1', '2', '3', '4.0 kB', '5 B'],
     ]);
     expect(attributes('#members td:nth-child(3)', 'data-state')).toEqual(['suspect', 'unknown', 'up']);
@@ -51,7 +52,7 @@ describe('the table of members', () => {
 });
 
 describe('the selected member', () => {
-  it('stays selected under a new name or after a restart, and gives way to the first when it has gone', async () => {
+  it('stays selected under a new name or after a restart, and no other takes its place when it has gone', async () => {
     const page = await open(named('a', 'b'));
     select('b');
     const selectedAmong = async (...members) => (
@@ -60,7 +61,8 @@ describe('the selected member', () => {
     );
     expect(await selectedAmong(member('elm', { id: 'b' }))).toBe('elm');
     expect(await selectedAmong(member('elm', { id: 'restarted' }))).toBe('elm');
-    expect(await selectedAmong(member('oak'))).toBe('a');
+    expect(await selectedAmong(member('oak', { actions: ['Kill'] }))).toBe('elm is not a member now');
+    expect([texts('#actions button'), find('#send-probe').disabled]).toEqual([[], true]);
   });
 
   it('is chosen by a tap on the map, which scrolls to its row, unless it is a visitor', async () => {
@@ -111,39 +113,54 @@ describe('the selected member', () => {
     expect(page.fetch).toHaveBeenLastCalledWith('probe?member=a&label=Send+probe', { method: 'POST' });
   });
 
-  it("has the application's buttons, whose outcome stays until another member is selected", async () => {
+  it("has the application's buttons, whose outcome stays with it", async () => {
     const page = await open([member('a', { actions: ['Stop', 'Stop & start'] }), member('b')]);
     page.fetch.mockResolvedValueOnce({ text: async () => 'Restarted.' });
     find('#actions button:last-child').click();
     expect(page.fetch).toHaveBeenLastCalledWith('action?member=a&label=Stop+%26+start', { method: 'POST' });
     expect(text('#outcome')).toBe('Stop & start …');
+    select('b');
     await vi.advanceTimersByTimeAsync(0);
+    expect(text('#outcome')).toBe('');
     select('a');
     expect(text('#outcome')).toBe('Restarted.');
     page.fetch.mockRejectedValueOnce(new TypeError('Failed to fetch'));
     find('#actions button').click();
     await vi.advanceTimersByTimeAsync(0);
-    expect(text('#outcome')).toBe('TypeError: Failed to fetch');
+    expect(text('#outcome')).toBe('"Stop" got no answer. The dashboard process may have ended.');
     select('b');
     expect([text('#outcome'), texts('#actions button')]).toEqual(['', []]);
   });
+
+  it('does not start an action again while it runs', async () => {
+    const page = await open([member('a', { actions: ['Stop', 'Kill'] })]);
+    page.fetch.mockClear().mockReturnValue(new Promise(() => {}));
+    for (const button of ['first', 'first', 'last']) find(`#actions button:${button}-child`).click();
+    expect(page.fetch.mock.calls.map(([url]) => url)).toEqual([
+      'action?member=a&label=Stop',
+      'action?member=a&label=Kill',
+    ]);
+  });
 });
 
-it('a probe counts the members that it reached, among those that it could reach', async () => {
+it('a probe is reported with its time', async () => {
   const page = await open(named('a', 'b'));
   expect(text('#probe')).toBe('Send a probe to see the path that gossip takes.');
-  await page.show({ members: named('a', 'b'), probeOrigin: 'gone' });
-  expect(text('#probe')).toBe('Probe from a former member reached 0 of 2.');
-  const members = [
-    member('origin'),
-    member('near', from('origin')),
-    member('crashed since', { ...from('near', 2), state: 'down' }),
-    member('missed', { state: 'suspect' }),
-    member('crashed', { state: 'down' }),
-    member('newcomer', { isProbeTarget: false }),
-  ];
-  await page.show({ members, probeOrigin: 'origin' });
-  expect(text('#probe')).toBe('Probe from origin reached 2 of 3 within 2 hops.');
+  await page.show({ probe: PROBE });
+  expect(text('#probe')).toMatch(/^At .*\d\d.\d\d.*, a probe from ash reached 0 of 3\.$/);
+  await page.show({ probe: { ...PROBE, sentAt: 1e12, reached: 2, maxHops: 2 } });
+  expect(text('#probe')).toBe(`At ${new Date(1e12).toLocaleString()}, a probe from ash reached 2 of 3 within 2 hops.`);
+});
+
+it('says what a member has missed, and when', async () => {
+  const page = await open([member('a', { missed: 0 })]);
+  expect(texts('#missed-events, #member-missed')).toEqual(['', '']);
+  const lastMissed = { reason: 'lost', at: 1e12 };
+  await page.show({ members: [member('a', { missed: 1 }), member('b', { missed: 11, lastMissed })] });
+  expect(texts('#missed-events, #member-missed')).toEqual([
+    `Missed: b was told 11 times that it had missed events, last at ${new Date(1e12).toLocaleString()}: they did not arrive. 1 other member missed events too.`,
+    'a was told once that it had missed events. Its log says when and why.',
+  ]);
 });
 
 const describeAll = elements =>
@@ -169,7 +186,7 @@ describe('the map', () => {
     });
     expect(page.map.$id('c').parent().id()).toBe('zone us');
     await page.show({ members: named('b', 'd', 'e') });
-    expect(describeAll(page.map.nodes())).toMatchObject({ 'zone eu': 'eu (3)|zone', b: 'b|member up chosen' });
+    expect(describeAll(page.map.nodes())).toMatchObject({ 'zone eu': 'eu (3)|zone', b: 'b|member up' });
     expect(
       page.map
         .nodes()

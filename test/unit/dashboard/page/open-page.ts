@@ -37,7 +37,7 @@ function createMap({ container, ...options }) {
 export async function openPage(hash, first = {}) {
   const window = new Window({ settings: { errorCapture: 'disabled' } });
   const { document, HTMLElement } = window;
-  const location = { hash, replace: next => (location.hash = next) };
+  const location = { pathname: '/token/', hash, replace: next => (location.hash = next) };
   const errors = [];
   const theme = Object.assign(new EventTarget(), { name: 'light' });
   let snapshot = first;
@@ -72,6 +72,7 @@ export async function openPage(hash, first = {}) {
   const globals = {
     document,
     location,
+    sessionStorage: window.sessionStorage,
     HTMLElement,
     fetch: page.fetch,
     addEventListener: window.addEventListener.bind(window),

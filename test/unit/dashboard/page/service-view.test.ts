@@ -27,14 +27,14 @@ it('lists each service with its problems, rates and errors', async () => {
     service(LONG),
   ];
   await open(services, { internalPatterns: 2 });
-  expect(cells('#services tr')).toEqual([
+  expect(cells('#service-list tr')).toEqual([
     ['shop', '1 down\n1 slow', '1 of 2', '5', '7', '10 %'],
     ['cron', '1 silent', '0 of 0', '5', '7', '50 %'],
     ['notificat…-customers', 'ok', '0 of 0', '–', '–', '–'],
   ]);
-  expect(attributes('#services td:first-child', 'title')).toEqual(['shop', 'cron', LONG]);
-  expect(attributes('#services td:nth-child(2)', 'data-state')).toEqual(['down', 'suspect', 'up']);
-  expect(attributes('#services tr', 'data-level')).toEqual(['fail', 'warn', 'ok']);
+  expect(attributes('#service-list td:first-child', 'title')).toEqual(['shop', 'cron', LONG]);
+  expect(attributes('#service-list td:nth-child(2)', 'data-state')).toEqual(['down', 'suspect', 'up']);
+  expect(attributes('#service-list tr', 'data-level')).toEqual(['fail', 'warn', 'ok']);
   expect(texts('#service-problems li')).toEqual(['1 down', '1 slow']);
   expect(attributes('#service-problems li', 'data-level')).toEqual(['fail', 'warn']);
   expect([text('#internal-count'), ...isHidden('#internal-choice')]).toEqual(['Show 2 internal patterns', false]);
@@ -48,15 +48,15 @@ describe('the selection', () => {
     find('#boxes').click();
     expect(text('#service-name')).toBe('c');
     expect(attributes('#boxes button', 'aria-pressed')).toEqual(['false', 'false', 'true']);
-    expect(attributes('#services tr', 'aria-current')).toEqual(['false', 'false', 'true']);
-    expect(attributes('#services tr', 'tabindex')).toEqual(['-1', '-1', '0']);
+    expect(attributes('#service-list tr', 'aria-current')).toEqual(['false', 'false', 'true']);
+    expect(attributes('#service-list tr', 'tabindex')).toEqual(['-1', '-1', '0']);
     await page.show({ services: named('a', 'b') });
-    expect([text('#service-name'), ...texts('#services td:first-child')]).toEqual(['a', 'a', 'b']);
+    expect([text('#service-name'), ...texts('#service-list td:first-child')]).toEqual(['a', 'a', 'b']);
   });
 
   it('follows the arrow keys, Home and End, which do not scroll, and leaves other keys to the browser', async () => {
     const page = await open(named('a', 'b', 'c', 'd'));
-    find('#services tr').focus();
+    find('#service-list tr').focus();
     const keys = ['ArrowDown', 'End', 'ArrowDown', 'ArrowUp', 'Tab', 'Home'];
     const outcomes = keys.map(key => `${page.press(key) ? 'passed' : 'taken'} ${text('#service-name')}`);
     expect(outcomes).toEqual(['taken b', 'taken d', 'taken d', 'taken c', 'passed c', 'taken a']);
@@ -64,10 +64,10 @@ describe('the selection', () => {
 
   it('keeps the focus when its row moves', async () => {
     const page = await open(named('a', 'b', 'c'));
-    const row = find('#services [data-key=c]');
+    const row = find('#service-list [data-key=c]');
     row.focus();
     await page.show({ services: named('c', 'a', 'b') });
-    expect(texts('#services td:first-child')).toEqual(['c', 'a', 'b']);
+    expect(texts('#service-list td:first-child')).toEqual(['c', 'a', 'b']);
     expect(document.activeElement === row).toBe(true);
   });
 });

@@ -6,7 +6,7 @@ export const figures = (own = {}) => ({ perSecond: 0, errorRatio: 0, open: 0, ba
 
 export function member(name, own = {}) {
   const place = { service: 'shop', address: '10.0.0.1:6969', zone: 'eu', tags: {}, facts: [] };
-  const state = { state: 'up', isVisitor: false, isProbeTarget: true, links: [], actions: [] };
+  const state = { state: 'up', isVisitor: false, links: [], actions: [] };
   return { id: name, name, ...place, ...state, ...own };
 }
 

@@ -30,6 +30,20 @@ it('reports links, settings and current fingerprints within the smallest message
   expect(JSON.stringify(after)).not.toMatch(/abababab|cdcdcdcd/);
 });
 
+it('reports why and when it last missed events', async () => {
+  const { network, nodes, settle, inspector } = await startCluster(1, { maxMessageBytes: 1_024 });
+  const sender = new GwyhNode({ network, logger, keys: [OLD], peers: '10.0.0.1', bind: '10.0.0.2' });
+  nodes[0].onBroadcast(() => {});
+  await sender.start();
+  await network.run(1_000);
+  const before = await settle(inspector.status(nodes[0].id));
+  expect(before.lastMissed).toBeUndefined();
+  await settle(sender.broadcast(new Uint8Array(5_000)));
+  await network.run(20_000);
+  const { lastMissed } = await settle(inspector.status(nodes[0].id));
+  expect(lastMissed).toEqual({ reason: 'too_large', at: expect.closeTo(before.clock, -4) });
+});
+
 it('records the path of a probe, which the application does not see', async () => {
   const { network, nodes, settle, inspector } = await startCluster(6, { subscriptions: 1 });
   const seen = [];
