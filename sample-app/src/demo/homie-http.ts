@@ -1,9 +1,12 @@
 import type { ClusterView } from '../cluster/cluster.controller.js';
+import { labelKey } from '../products/cache-invalidation.js';
 import type { InvalidationReceived } from '../products/invalidation-log.js';
 import type { LabelView, Product, ProductChange, ProductView } from '../products/product.js';
 
 /** Far longer than an answer takes, even where six processes share two busy cores. */
 const ANSWER_MS = 5_000;
+
+const CONFLICT = 409;
 
 /** The HTTP interface of one homie. */
 export class HomieHttp {
@@ -25,12 +28,15 @@ export class HomieHttp {
     return this.request('GET', `/products/${id}/label`);
   }
 
-  change(id: string, change: ProductChange): Promise<Product> {
+  /** Resolves with undefined if the product no longer has the change's revision. */
+  change(id: string, change: ProductChange): Promise<Product | undefined> {
     return this.request('PUT', `/products/${id}`, change);
   }
 
-  invalidations(revision: string): Promise<readonly InvalidationReceived[]> {
-    return this.request('GET', `/invalidations?revision=${revision}`);
+  /** The arrivals of the event for this revision of the product. */
+  async invalidations({ id, revision }: Product): Promise<readonly InvalidationReceived[]> {
+    const received = await this.request<InvalidationReceived[]>('GET', `/invalidations?key=${labelKey(id)}`);
+    return received.filter(invalidation => invalidation.revision === revision);
   }
 
   private async request<T>(method: string, path: string, body?: object): Promise<T> {
@@ -42,6 +48,7 @@ export class HomieHttp {
     }).catch((error: Error) => {
       throw new Error(`Homie ${this.name} does not answer ${what}: ${causeOf(error)}`, { cause: error });
     });
+    if (response.status === CONFLICT) return undefined as T;
     if (!response.ok) {
       throw new Error(`Homie ${this.name} answers ${what} with ${response.status}: ${await response.text()}`);
     }

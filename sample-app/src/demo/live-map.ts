@@ -59,7 +59,7 @@ export class LiveMap {
     const Kill = (): void => process.kill();
     const Restart = (): Promise<void> => this.restart(homie);
     if (process.state === 'stopped') return { Restart };
-    if (process.state === 'paused') return { Resume: () => process.resume(), Kill, Restart };
+    if (process.state === 'paused') return { Resume: () => this.resume(homie), Kill, Restart };
     return { Pause: () => process.pause(), Kill, Restart, 'Change product': () => this.change(homie) };
   }
 
@@ -70,13 +70,24 @@ export class LiveMap {
     return `Changed "${outcome.product.id}": ${fresh.length} of ${outcome.arrivals.length} others serve the new price.`;
   }
 
+  private async resume(homie: Homie): Promise<void> {
+    homie.process.resume();
+    await this.rejoined();
+  }
+
   private async restart(homie: Homie): Promise<void> {
     await homie.process.stop();
     // The homie keeps its address, which shows the others that the old process has ended and is not merely cut off.
-    // This node is the one seed that no button can stop.
+    // It keeps its URL too, so that its open pages reconnect. This node is the one seed that no button can stop.
     this.homies[this.homies.indexOf(homie)] = await this.neighbourhood.open(
       homie,
       `127.0.0.1:${this.node.address.port}`,
     );
+    await this.rejoined();
+  }
+
+  /** The next change has to wait for this, because an event is not meant for a homie that has yet to join. */
+  private rejoined(): Promise<void> {
+    return this.neighbourhood.ready(this.homies.filter(({ process }) => process.state === 'running'));
   }
 }

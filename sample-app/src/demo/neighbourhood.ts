@@ -5,7 +5,7 @@ import type { Homie } from './homie.js';
 import type { Interruption } from './interruption.js';
 import { waitUntil } from './wait-until.js';
 
-type Place = Pick<Homie, 'name' | 'zone'> & Partial<Pick<Homie, 'address'>>;
+type Place = Pick<Homie, 'name' | 'zone'> & Partial<Pick<Homie, 'address' | 'url'>>;
 
 const PLACES = [
   { name: 'ash', zone: 'eu' },
@@ -37,19 +37,19 @@ export class Neighbourhood {
     return [seed, ...(await Promise.all(others.map(place => this.open(place, seed.address))))];
   }
 
-  /** Resolves when each homie is linked with others and knows all of them. Rejects with the name of one that is not. */
+  /** Resolves when each of these homies takes all the others to be up. Rejects with the name of one that is not. */
   async ready(homies: readonly Homie[]): Promise<void> {
     const { signal } = this.interruption;
     await Promise.all(
       homies.map(async ({ name, http, process }) => {
+        const others = homies.length - 1;
         let known = 0;
         const look = async () => {
           const { self, members } = await http.cluster();
-          known = members.length;
-          return (self.ready && known === homies.length - 1) || undefined;
+          known = members.filter(({ id, state }) => state === 'up' && homies.some(homie => homie.id === id)).length;
+          return (known === others && (self.ready || others === 0)) || undefined;
         };
         if (await waitUntil(look, READY_MS, signal)) return;
-        const others = homies.length - 1;
         throw new Error(
           `Homie ${name} is not ready after ${READY_MS} ms: it knows ${known} of the ${others} others. ` +
             process.lastWords,
@@ -68,12 +68,12 @@ export class Neighbourhood {
     for (const process of this.processes) process.kill();
   }
 
-  /** Starts one homie, and resolves when it takes requests. Without an address, it gets a free port. */
-  async open({ name, zone, address = '127.0.0.1:0' }: Place, peer: string): Promise<Homie> {
+  /** Starts one homie, and resolves when it takes requests. Without an address and a URL, it gets free ports. */
+  async open({ name, zone, address = '127.0.0.1:0', url: formerUrl }: Place, peer: string): Promise<Homie> {
     this.interruption.signal.throwIfAborted();
     const process = new HomieProcess({
       CATALOGUE_DIR: this.catalogueDirectory,
-      PORT: '0',
+      PORT: formerUrl === undefined ? '0' : new URL(formerUrl).port,
       HOST: '127.0.0.1',
       GWYH_BIND: address,
       GWYH_SERVICE: 'catalogue',

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { InvalidationReceived } from '../products/invalidation-log.js';
-import type { Label, Product } from '../products/product.js';
+import { type Label, MAX_PRICE_CENTS, type Product } from '../products/product.js';
 import type { Homie } from './homie.js';
 import { waitUntil } from './wait-until.js';
 
@@ -43,27 +43,30 @@ export interface ChangeOutcome {
   readonly ownRuns: number;
 }
 
-/** Changes a product at one homie and follows the event to all others. */
+/** Changes a product at one homie and follows the event to all others. Undefined if the change was refused. */
 export async function changeProduct(
   emitter: Homie,
   homies: readonly Homie[],
   productId: string,
   signal: AbortSignal,
-): Promise<ChangeOutcome> {
+): Promise<ChangeOutcome | undefined> {
   const others = homies.filter(homie => homie !== emitter);
   // All of them, so that the emitter has something outdated to forget as well.
   const before = new Map(
     await Promise.all(homies.map(async homie => [homie, await readCached(homie, productId)] as const)),
   );
 
-  const { name, priceCents } = before.get(emitter)!.product;
-  const product = await emitter.http.change(productId, { name, priceCents: priceCents + 100 });
+  const { name, priceCents, revision } = before.get(emitter)!.product;
+  const raised = Math.min(priceCents + 100, MAX_PRICE_CENTS);
+  const product = await emitter.http.change(productId, { name, priceCents: raised, revision });
+  // Someone else has just changed it.
+  if (product === undefined) return undefined;
   await delay(QUIET_MS, undefined, { signal });
 
   const arrivals = await Promise.all(
     others.map(async (homie): Promise<Arrival> => {
       const look = async () => {
-        const received = await homie.http.invalidations(product.revision);
+        const received = await homie.http.invalidations(product);
         return received.length > 0 ? received : undefined;
       };
       const received = (await waitUntil(look, LOST_MS, signal)) ?? [];
@@ -76,7 +79,7 @@ export async function changeProduct(
 
 /** The same outcome with the arrivals counted anew: a second copy of an event may come later than the first. */
 export async function countAgain(outcome: ChangeOutcome): Promise<ChangeOutcome> {
-  const count = (homie: Homie) => homie.http.invalidations(outcome.product.revision);
+  const count = (homie: Homie) => homie.http.invalidations(outcome.product);
   const [own, ...received] = await Promise.all([outcome.emitter, ...outcome.arrivals.map(a => a.homie)].map(count));
   return {
     ...outcome,

@@ -9,7 +9,8 @@ import { LiveMap } from './live-map.js';
 import { Neighbourhood } from './neighbourhood.js';
 import { changeProduct, type ChangeOutcome, countAgain } from './product-change.js';
 import { changeLine, headLines, rosterLines } from './table.js';
-import { problemsOf, summarise } from './verdict.js';
+import { doubtsOf, problemsOf, summarise } from './verdict.js';
+import { waitUntil } from './wait-until.js';
 
 /** Time for a reader to follow, between two changes of the endless run. */
 const BETWEEN_CHANGES_MS = 1_000;
@@ -19,6 +20,9 @@ const LATE_COPIES_MS = 500;
 
 /** A homie that dies breaks its connections a moment before its end is reported; that end is the better explanation. */
 const HINDSIGHT_MS = 250;
+
+/** How long a change is tried again while others change the same product. */
+const RETRY_MS = 60_000;
 
 /** Runs the demo and leaves nothing behind. Returns the exit code. */
 export async function runDemo(run: 'once' | 'endlessly'): Promise<number> {
@@ -63,7 +67,7 @@ async function oneRound(homies: readonly Homie[], { signal }: Interruption): Pro
   for (const turn of homies.keys()) outcomes.push(await takeTurn(homies, turn, signal));
   await delay(LATE_COPIES_MS, undefined, { signal });
   const final = await Promise.all(outcomes.map(countAgain));
-  const problems = final.flatMap(problemsOf);
+  const problems = [...final.flatMap(problemsOf), ...final.flatMap(doubtsOf)];
   print(
     '',
     ...summarise(final),
@@ -98,12 +102,10 @@ async function takeTurn(homies: readonly Homie[], turn: number, signal: AbortSig
   const round = Math.floor(turn / homies.length);
   const running = homies.filter(({ process }) => process.state === 'running');
   // Another product each round, so that everyone comes to change what others changed before.
-  const outcome = await changeProduct(
-    homies[turn % homies.length]!,
-    running,
-    ids[(turn + round) % ids.length]!,
-    signal,
-  );
+  const id = ids[(turn + round) % ids.length]!;
+  const emitter = homies[turn % homies.length]!;
+  const outcome = await waitUntil(() => changeProduct(emitter, running, id, signal), RETRY_MS, signal);
+  if (outcome === undefined) throw new Error(`Homie ${emitter.name} keeps refusing to change "${id}".`);
   print(changeLine(homies, outcome));
   return outcome;
 }

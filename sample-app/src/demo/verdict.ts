@@ -6,9 +6,16 @@ export function arrivedOnce({ emitter }: ChangeOutcome, { received }: Arrival): 
   return received.length === 1 && received[0]!.from === emitter.id;
 }
 
-/** Whether the homie served an older product and label from its caches before the event, and the new ones after it. */
-export function servesNewProduct({ product }: ChangeOutcome, { before, after }: Arrival): boolean {
-  return before.fromCache && before.product.revision !== product.revision && staleParts(after, product).length === 0;
+/** Whether the homie served the new product and label after the event. */
+export function servesNewProduct({ product }: ChangeOutcome, { after }: Arrival): boolean {
+  return staleParts(after, product).length === 0;
+}
+
+/** The homies that had nothing to invalidate, a line each. That is normal after a crash, but not in an undisturbed round. */
+export function doubtsOf({ product, arrivals }: ChangeOutcome): string[] {
+  return arrivals
+    .filter(({ before }) => !before.fromCache)
+    .map(({ homie }) => `${homie.name}: proves nothing, because the old "${product.id}" was not in its cache`);
 }
 
 /** Everything that went wrong, a line each. */
@@ -29,7 +36,9 @@ export function problemsOf(outcome: ChangeOutcome): string[] {
 export function summarise(outcomes: readonly ChangeOutcome[]): string[] {
   const arrivals = outcomes.flatMap(outcome => outcome.arrivals.map(arrival => ({ outcome, arrival })));
   const once = arrivals.filter(({ outcome, arrival }) => arrivedOnce(outcome, arrival));
-  const fresh = arrivals.filter(({ outcome, arrival }) => servesNewProduct(outcome, arrival));
+  const fresh = arrivals.filter(
+    ({ outcome, arrival }) => arrival.before.fromCache && servesNewProduct(outcome, arrival),
+  );
   const times = once.map(({ arrival }) => arrival.received[0]!.afterMs).sort((a, b) => a - b);
   const lines = [
     `${once.length} of ${arrivals.length} events arrived exactly once.`,
@@ -40,8 +49,9 @@ export function summarise(outcomes: readonly ChangeOutcome[]): string[] {
   return [...lines, `From emit to handler: median ${median.toFixed(2)} ms, slowest ${times.at(-1)!.toFixed(2)} ms.`];
 }
 
+/** A later revision is not stale: someone may have changed the product again. */
 function staleParts(served: Served, { revision }: Product): string[] {
-  return (['product', 'label'] as const).filter(part => served[part].revision !== revision);
+  return (['product', 'label'] as const).filter(part => served[part].revision < revision);
 }
 
 function arrivalProblems(outcome: ChangeOutcome, arrival: Arrival): string[] {
@@ -52,9 +62,6 @@ function arrivalProblems(outcome: ChangeOutcome, arrival: Arrival): string[] {
   return [`arrived in the name of another homie, ${received[0]!.from}`];
 }
 
-function cacheProblems(outcome: ChangeOutcome, arrival: Arrival): string[] {
-  if (servesNewProduct(outcome, arrival)) return [];
-  const stale = staleParts(arrival.after, outcome.product);
-  if (stale.length > 0) return stale.map(part => `left the old ${part} in the cache`);
-  return ['proves nothing: the old product was not in the cache before'];
+function cacheProblems({ product }: ChangeOutcome, { after }: Arrival): string[] {
+  return staleParts(after, product).map(part => `left the old ${part} in the cache`);
 }

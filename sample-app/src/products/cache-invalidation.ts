@@ -1,10 +1,12 @@
 /** Emitted after a product has changed. */
 export const CACHE_INVALIDATE = 'cache.invalidate';
 
+export const labelKey = (id: string): string => `label:${id}`;
+
 export interface CacheInvalidation {
   /** A key of `PriceLabels`, such as `label:lamp`. */
   readonly key: string;
-  readonly revision: string;
+  readonly revision: number;
 }
 
 /**

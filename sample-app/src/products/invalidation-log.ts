@@ -27,7 +27,7 @@ export class InvalidationLog {
     return this.received;
   }
 
-  ofRevision(revision: string): readonly InvalidationReceived[] {
-    return this.received.filter(invalidation => invalidation.revision === revision);
+  ofKey(key: string): readonly InvalidationReceived[] {
+    return this.received.filter(invalidation => invalidation.key === key);
   }
 }

@@ -28,7 +28,7 @@ export class InvalidationsController {
   }
 
   @Get()
-  received(@Query('revision') revision?: string): readonly InvalidationReceived[] {
-    return revision === undefined ? this.log.all() : this.log.ofRevision(revision);
+  received(@Query('key') key?: string): readonly InvalidationReceived[] {
+    return key === undefined ? this.log.all() : this.log.ofKey(key);
   }
 }

@@ -13,8 +13,11 @@ const PAGE = `<!doctype html>
   table { width: 100%; border-collapse: collapse; }
   th, td { padding: 0.5rem; border-bottom: 1px solid #8884; text-align: left; overflow-wrap: anywhere; }
   :is(th, td):nth-child(2) { text-align: right; font-variant-numeric: tabular-nums; white-space: nowrap; }
-  th, button { white-space: nowrap; }
-  button { font: inherit; }
+  th { overflow-wrap: normal; }
+  button { font: inherit; white-space: nowrap; }
+  #error { min-height: 1.5em; color: light-dark(#b3261e, #ff8a80); }
+  .offline td { opacity: 0.4; }
+  @media (max-width: 30rem) { :root { font-size: 14px; } th, td { padding-inline: 0.25rem; } }
 </style>
 <h1>Products</h1>
 <p id="status" role="status">Connecting ...</p>
@@ -22,19 +25,27 @@ const PAGE = `<!doctype html>
   <thead><tr><th>Product</th><th>Price</th><th>Changed on</th><td></td></tr></thead>
   <tbody></tbody>
 </table>
+<p id="error" role="alert"></p>
 <script src="/socket.io/socket.io.min.js"></script>
 <script type="module">
   const list = document.querySelector('tbody');
-  const say = text => (document.getElementById('status').textContent = text);
+  const say = (id, text) => (document.getElementById(id).textContent = text);
+  const revisions = new Map();
 
-  async function raise({ id, name, priceCents }) {
-    const body = JSON.stringify({ name, priceCents: priceCents + 100 });
+  // With the revision, the server refuses a price that was computed from an outdated one.
+  async function raise({ id, name, priceCents, revision }) {
+    say('error', '');
+    const body = JSON.stringify({ name, priceCents: priceCents + 100, revision });
     const request = { method: 'PUT', headers: { 'content-type': 'application/json' }, body };
     const response = await fetch('/products/' + id, request).catch(() => undefined);
-    if (!response?.ok) say('The price was not changed.');
+    if (response === undefined || response.status >= 500) say('error', 'The change was not confirmed. Check the price.');
+    else say('error', response.ok ? '' : 'The price was not changed. ' + (await response.json()).message + '.');
   }
 
+  // The changes of different instances can arrive in any order, so the revision decides which one is shown.
   function show(product, changedOn = '') {
+    if (product.revision <= revisions.get(product.id)) return;
+    revisions.set(product.id, product.revision);
     let row = document.getElementById('product-' + product.id);
     if (row === null) {
       row = Object.assign(list.insertRow(), { id: 'product-' + product.id });
@@ -46,10 +57,18 @@ const PAGE = `<!doctype html>
     if (changedOn) row.animate({ background: ['#fc06', 'transparent'] }, 2000);
   }
 
-  io({ transports: ['websocket'] })
-    .on('instance', name => say('Connected to ' + name + '. Open another instance beside it: changes appear on both.'))
-    .on('disconnect', () => say('Disconnected. Reconnecting ...'))
-    .on('products', products => products.forEach(product => show(product)))
+  io({ transports: ['websocket'], reconnectionDelay: 250, reconnectionDelayMax: 500 })
+    // The database may be another one by now.
+    .on('connect', () => revisions.clear())
+    .on('instance', name => say('status', 'Connected to ' + name + '. Open another instance beside it: changes appear on both.'))
+    .on('disconnect', () => {
+      say('status', 'Disconnected, so these prices may be outdated. Reconnecting ...');
+      list.classList.add('offline');
+    })
+    .on('products', products => {
+      products.forEach(product => show(product));
+      list.classList.remove('offline');
+    })
     .on('product', show);
 </script>
 </html>`;

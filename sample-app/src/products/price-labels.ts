@@ -1,9 +1,8 @@
 import { Injectable, NotFoundException } from '@nestjs/common';
 import { GwyhNode, OnGwyhMissed } from 'nestjs-gwyh';
+import { labelKey } from './cache-invalidation.js';
 import { ProductStore } from './product-store.js';
 import type { Label, LabelView } from './product.js';
-
-export const labelKey = (id: string): string => `label:${id}`;
 
 /** A cache made by hand, which the event `cache.invalidate` keeps current. `GwyhCache` does all of this for you. */
 @Injectable()
@@ -17,6 +16,8 @@ export class PriceLabels {
   ) {
     // Events from before the join do not arrive.
     node.on('ready', () => this.flush());
+    // An instance may have crashed between a write and its event.
+    node.on('down', () => this.flush());
   }
 
   async find(id: string): Promise<LabelView> {

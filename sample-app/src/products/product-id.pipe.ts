@@ -1,6 +1,6 @@
 import { BadRequestException, Injectable, type PipeTransform } from '@nestjs/common';
 
-/** Accepts only ids that are safe as file names. */
+/** Accepts only ids that are safe in URLs and cache keys. */
 @Injectable()
 export class ProductIdPipe implements PipeTransform<string, string> {
   transform(id: string): string {

@@ -1,49 +1,52 @@
 import { Injectable } from '@nestjs/common';
-import { randomUUID } from 'node:crypto';
-import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import type { Product, ProductChange } from './product.js';
 import { STARTING_CATALOGUE } from './starting-catalogue.js';
 
-/**
- * The database of this sample: a directory that all instances on the machine share, with a JSON file for each product.
- *
- * A change goes to a temporary file that is then renamed, so readers never see a partial write. The last rename wins.
- */
+/** How long a query waits while another instance writes. */
+const LOCK_TIMEOUT_MS = 5_000;
+
+/** The database of this sample: an SQLite file that all instances on the machine share. */
 @Injectable()
 export class ProductStore {
-  private readonly directory = process.env.CATALOGUE_DIR ?? join(tmpdir(), 'gwyh-catalogue');
+  private readonly sql = openDatabase(process.env.CATALOGUE_DIR ?? join(tmpdir(), 'gwyh-catalogue')).createTagStore();
 
   async find(id: string): Promise<Product | undefined> {
-    try {
-      return JSON.parse(await readFile(this.file(id), 'utf8')) as Product;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-      return STARTING_CATALOGUE.get(id);
-    }
+    return this.sql.get`SELECT * FROM products WHERE id = ${id}` as Product | undefined;
   }
 
   async all(): Promise<Product[]> {
-    await mkdir(this.directory, { recursive: true });
-    const stored = (await readdir(this.directory)).flatMap(file => /^(.+)\.json$/.exec(file)?.[1] ?? []);
-    const products = await Promise.all(
-      [...new Set([...STARTING_CATALOGUE.keys(), ...stored])].map(id => this.find(id)),
-    );
-    return products.filter(product => product !== undefined);
+    return this.sql.all`SELECT * FROM products ORDER BY rowid` as unknown as Product[];
   }
 
-  async replace(id: string, { name, priceCents }: ProductChange): Promise<Product> {
-    const product: Product = { id, name, priceCents, revision: randomUUID() };
-    const draft = `${this.file(id)}.${product.revision}`;
-    await mkdir(this.directory, { recursive: true });
-    await writeFile(draft, JSON.stringify(product));
-    await rename(draft, this.file(id));
-    return product;
+  /**
+   * Resolves with undefined if the change names a revision that the product does not have. Only the database can check
+   * that: a page or a cache may not have heard of the latest change yet.
+   */
+  async replace(id: string, { name, priceCents, revision }: ProductChange): Promise<Product | undefined> {
+    if (revision === undefined) {
+      return this.sql.get`
+        INSERT INTO products VALUES (${id}, ${name}, ${priceCents}, 1)
+        ON CONFLICT DO UPDATE SET name = excluded.name, priceCents = excluded.priceCents, revision = revision + 1
+        RETURNING *` as Product | undefined;
+    }
+    return this.sql.get`
+      UPDATE products SET name = ${name}, priceCents = ${priceCents}, revision = revision + 1
+      WHERE id = ${id} AND revision = ${revision}
+      RETURNING *` as Product | undefined;
   }
+}
 
-  /** The id comes through ProductIdPipe, so that it cannot name a file elsewhere. */
-  private file(id: string): string {
-    return join(this.directory, `${id}.json`);
-  }
+function openDatabase(directory: string): DatabaseSync {
+  mkdirSync(directory, { recursive: true });
+  const database = new DatabaseSync(join(directory, 'catalogue.db'), { timeout: LOCK_TIMEOUT_MS });
+  // Queries block the event loop, and a sample's data is not worth waiting for the disk.
+  database.exec('PRAGMA synchronous = OFF');
+  database.exec('CREATE TABLE IF NOT EXISTS products (id TEXT PRIMARY KEY, name TEXT, priceCents INT, revision INT)');
+  const insert = database.prepare('INSERT OR IGNORE INTO products VALUES (:id, :name, :priceCents, :revision)');
+  for (const product of STARTING_CATALOGUE.values()) insert.run({ ...product });
+  return database;
 }

@@ -1,14 +1,19 @@
+export const MAX_PRICE_CENTS = 100_000_000;
+
 /** A product, as the store keeps it. */
 export interface Product {
   readonly id: string;
   readonly name: string;
   readonly priceCents: number;
-  /** Unique to each change. */
-  readonly revision: string;
+  /** Each change raises it by one, so it tells which of two copies is newer. */
+  readonly revision: number;
 }
 
 /** The body of `PUT /products/:id`. */
-export type ProductChange = Pick<Product, 'name' | 'priceCents'>;
+export interface ProductChange extends Pick<Product, 'name' | 'priceCents'> {
+  /** The revision that the change was computed from. If the product has another by now, the change is refused. */
+  readonly revision?: number;
+}
 
 /** The response of `GET /products/:id`. */
 export interface ProductView {
@@ -20,7 +25,7 @@ export interface ProductView {
 export interface Label {
   readonly text: string;
   /** The revision of the product that it shows. */
-  readonly revision: string;
+  readonly revision: number;
 }
 
 /** The response of `GET /products/:id/label`. */

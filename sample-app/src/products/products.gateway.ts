@@ -1,12 +1,15 @@
-import { type OnGatewayConnection, WebSocketGateway, WebSocketServer } from '@nestjs/websockets';
+import { type OnGatewayConnection, type OnGatewayInit, WebSocketGateway, WebSocketServer } from '@nestjs/websockets';
 import { GwyhNode, OnGwyhMissed } from 'nestjs-gwyh';
 import type { Server, Socket } from 'socket.io';
 import { ProductStore } from './product-store.js';
 import type { Product } from './product.js';
 
-/** Keeps the product lists of all browsers current, whichever instance they are connected to. */
-@WebSocketGateway()
-export class ProductsGateway implements OnGatewayConnection {
+/**
+ * Keeps the product lists of all browsers current, whichever instance they are connected to. The short pings let a page
+ * notice within 5 s that its instance stands still.
+ */
+@WebSocketGateway({ pingInterval: 2_000, pingTimeout: 3_000 })
+export class ProductsGateway implements OnGatewayInit, OnGatewayConnection {
   @WebSocketServer()
   private readonly server!: Server;
 
@@ -14,6 +17,13 @@ export class ProductsGateway implements OnGatewayConnection {
     private readonly store: ProductStore,
     private readonly node: GwyhNode,
   ) {}
+
+  afterInit(): void {
+    // Changes from before the join do not arrive.
+    this.node.on('ready', () => this.resend());
+    // An instance may have crashed between a write and its announcement.
+    this.node.on('down', () => this.resend());
+  }
 
   async handleConnection(socket: Socket): Promise<void> {
     socket.emit('instance', this.instanceName);

@@ -1,9 +1,8 @@
-import { Injectable, NotFoundException } from '@nestjs/common';
+import { ConflictException, Injectable, NotFoundException } from '@nestjs/common';
 import { GwyhClientProxy, GwyhRecordBuilder } from 'nestjs-gwyh';
 import { GwyhCache, GwyhCached, GwyhInvalidates } from 'nestjs-gwyh/cache';
 import { lastValueFrom } from 'rxjs';
-import { CACHE_INVALIDATE, type CacheInvalidation, EMITTED_AT } from './cache-invalidation.js';
-import { labelKey } from './price-labels.js';
+import { CACHE_INVALIDATE, type CacheInvalidation, EMITTED_AT, labelKey } from './cache-invalidation.js';
 import { ProductStore } from './product-store.js';
 import type { Product, ProductChange, ProductView } from './product.js';
 import { ProductsGateway } from './products.gateway.js';
@@ -30,9 +29,10 @@ export class ProductsService {
   /** If the emit fails, the request fails although the product is stored. Retrying is safe. */
   async change(id: string, change: ProductChange): Promise<Product> {
     const product = await this.write(id, change);
-    // `GwyhCache` needs no more than that. The labels need an event.
-    await this.emitChange({ key: labelKey(id), revision: product.revision });
+    if (product === undefined) throw new ConflictException('The product has changed in the meantime');
     this.gateway.announce(product);
+    // `GwyhCache` needs no more than the write. The labels need an event.
+    await this.emitChange({ key: labelKey(id), revision: product.revision });
     return product;
   }
 
@@ -42,7 +42,7 @@ export class ProductsService {
   }
 
   @GwyhInvalidates({ keys: (id: string) => [productKey(id)] })
-  private write(id: string, change: ProductChange): Promise<Product> {
+  private write(id: string, change: ProductChange): Promise<Product | undefined> {
     return this.store.replace(id, change);
   }
 

@@ -9,5 +9,5 @@ export const STARTING_CATALOGUE: ReadonlyMap<string, Product> = new Map(
     { id: 'shelf', name: 'Shelf', priceCents: 8_900 },
     { id: 'stool', name: 'Stool', priceCents: 2_900 },
     { id: 'table', name: 'Table', priceCents: 14_900 },
-  ].map(product => [product.id, { ...product, revision: 'first' }]),
+  ].map(product => [product.id, { ...product, revision: 1 }]),
 );
