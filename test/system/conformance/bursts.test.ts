@@ -71,11 +71,14 @@ describe.each(NAMES.filter(name => name !== 'GwyhServer'))('a burst on %s', name
   it('is handled before a stop ends, although that takes over 5 s', async () => {
     let stop;
     const stopped = new Promise(resolve => (stop = () => resolve(app.close())));
-    const { app, handled } = await start(name, { count: 800, delayMs: 0, textLength: 0 }, count => {
-      // The whole burst arrives during the first handler. The timer stands for a signal.
-      block(count === 1 ? 500 : 9);
+    const burst = { count: 800, delayMs: 500, textLength: 0, isAnnounced: true };
+    const { app, sender, handled } = await start(name, burst, count => {
+      block(9);
+      // The timer stands for a signal.
       if (count === 1) setTimeout(stop, 1_000);
     });
+    // The whole burst arrives before the listener reads any of it.
+    sender.once('message', () => block(2_500));
     await stopped;
     expect(handled).toHaveLength(800);
   });
