@@ -1,8 +1,9 @@
 // The cache commands of instance.mjs.
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
+import { NestFactory } from '@nestjs/core';
 import { Keyv } from 'keyv';
 import { GwyhNode } from 'nestjs-gwyh';
-import { GwyhCache, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
+import { GwyhCache, GwyhCached, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
 
 const inCache = (view, key, tags) => ({ fill: () => view.wrap(key, () => 1, { tags }), has: () => view.has(key) });
 
@@ -10,6 +11,26 @@ export const cacheModule = CacheModule.registerAsync({
   inject: [GwyhNode],
   useFactory: node => ({ stores: [new GwyhKeyvStore(node)], namespace: 'pages', ttl: 600_000 }),
 });
+
+/** Two cached methods with one key. Each loads the value that its caller passes. */
+async function createUsers(cache) {
+  class Users {
+    async login(_key, loaded) {
+      return loaded;
+    }
+
+    async profile(_key, loaded) {
+      return loaded;
+    }
+  }
+  for (const name of ['login', 'profile']) {
+    const descriptor = Object.getOwnPropertyDescriptor(Users.prototype, name);
+    GwyhCached({ key: key => key })(Users.prototype, name, descriptor);
+    Object.defineProperty(Users.prototype, name, descriptor);
+  }
+  const root = { module: Users, providers: [{ provide: GwyhCache, useValue: cache }] };
+  return (await NestFactory.createApplicationContext(root, { logger: false })).get(Users);
+}
 
 export function createCaches(app, cacheOptions) {
   const [node, pages] = [app.get(GwyhNode), app.get(CACHE_MANAGER)];
@@ -38,7 +59,7 @@ export function createCaches(app, cacheOptions) {
     keyvNamespacedClear: id => ({ ...inPages(id), invalidate: () => pages.clear() }),
   };
 
-  let commit;
+  let commit, users;
   const commands = {
     /** Invalidates in a transaction, which stays open until `commit`. */
     begin(kind, id, options) {
@@ -53,6 +74,7 @@ export function createCaches(app, cacheOptions) {
     commit: () => commit(),
     flushes: () => cache.stats().flushes,
     read: (key, loaded) => cache.wrap(key, () => loaded),
+    readMethod: async (name, key, loaded) => (await (users ??= createUsers(cache)))[name](key, loaded),
     invalidateKey: key => cache.invalidate(key, { confirm: true }),
     fill: (kind, id) => ENTRIES[kind](id).fill(),
     has: (kind, id) => ENTRIES[kind](id).has(),

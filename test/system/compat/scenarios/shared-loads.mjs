@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../cluster.mjs';
-import { VERSIONS } from '../installations.mjs';
+import { CURRENT, VERSIONS } from '../installations.mjs';
 
 /** Enough for each replica to be the home of some. */
 const KEYS = 20;
 
+const replicaOf = version => ({ version, service: 'shop', cacheOptions: { distribute: true } });
+
 /** With `distribute`, replicas of both versions load a key once for all, and again after an invalidation. */
 export async function sharedLoads(cluster) {
-  const nodes = await cluster.add(
-    ...VERSIONS.map(version => ({ version, service: 'shop', cacheOptions: { distribute: true } })),
-  );
+  const nodes = await cluster.add(...VERSIONS.map(replicaOf));
   let round = 0;
   // A replica shares only once it knows of the other's cache.
   await eventually(async () => {
@@ -31,5 +31,35 @@ export async function sharedLoads(cluster) {
       assert.equal(await reader.call('read', key, 'new'), 'new');
     }
   }
-  return `${2 * KEYS} shared loads`;
+  await checkMethods(...nodes, ...(await cluster.add(replicaOf(CURRENT))));
+  return `${2 * KEYS} shared loads, and two methods with one key`;
+}
+
+/** The release does not say which method has loaded a value, but it can be the home of one that does. */
+async function checkMethods(old, first, second) {
+  let round = 0;
+  let keys;
+  await eventually(async () => {
+    round++;
+    keys = Array.from({ length: KEYS }, (_, i) => `user/${round}/${i}`);
+    const shared = [];
+    for (const key of keys) {
+      await old.call('readMethod', 'login', key, 'hash');
+      // This fetches the release's value, which no method may then hit.
+      await first.call('read', key, 'profile');
+      shared.push(await first.call('readMethod', 'profile', key, 'profile'));
+      shared.push(await second.call('readMethod', 'profile', key, 'loaded again'));
+      shared.push(await second.call('readMethod', 'login', key, 'own hash'));
+    }
+    assert.deepEqual(
+      shared,
+      keys.flatMap(() => ['profile', 'profile', 'own hash']),
+    );
+  });
+  for (const [i, key] of keys.entries()) {
+    await [old, first][i % 2].call('invalidateKey', key);
+    assert.equal(await second.call('readMethod', 'profile', key, 'new profile'), 'new profile');
+    assert.equal(await first.call('readMethod', 'login', key, 'new hash'), 'new hash');
+    assert.equal(await old.call('readMethod', 'profile', key, 'own profile'), 'own profile');
+  }
 }
