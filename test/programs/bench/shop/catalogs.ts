@@ -91,6 +91,7 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
   return {
     imports: [
       GwyhModule.forRoot({
+        service: 'shop',
         keys,
         bind: `127.0.0.1:${isFirst ? port : 0}`,
         peers: isFirst ? [] : [`127.0.0.1:${port}`],
