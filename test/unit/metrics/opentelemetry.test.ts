@@ -48,7 +48,7 @@ class Handlers {
 const logger = { log() {}, warn() {}, error() {} };
 
 @Module({
-  imports: [GwyhModule.forRoot({ requests: true, deliverToSelf: false, wildcards: true, logger })],
+  imports: [GwyhModule.forRoot({ service: 'shop', requests: true, deliverToSelf: false, wildcards: true, logger })],
   controllers: [Handlers],
 })
 class AppModule {

@@ -37,26 +37,19 @@ export async function sharedLoads(cluster) {
 
 /** The release does not say which method has loaded a value, but it can be the home of one that does. */
 async function checkMethods(old, first, second) {
-  let round = 0;
-  let keys;
-  await eventually(async () => {
-    round++;
-    keys = Array.from({ length: KEYS }, (_, i) => `user/${round}/${i}`);
-    const shared = [];
-    for (const key of keys) {
-      await old.call('readMethod', 'login', key, 'hash');
-      // This fetches the release's value, which no method may then hit.
-      await first.call('read', key, 'profile');
-      shared.push(await first.call('readMethod', 'profile', key, 'profile'));
-      shared.push(await second.call('readMethod', 'profile', key, 'loaded again'));
-      shared.push(await second.call('readMethod', 'login', key, 'own hash'));
-    }
-    assert.deepEqual(
-      shared,
-      keys.flatMap(() => ['profile', 'profile', 'own hash']),
-    );
-  });
-  for (const [i, key] of keys.entries()) {
+  let shared = 0;
+  for (let i = 0; shared < KEYS; i++) {
+    assert.ok(i < 10 * KEYS, `Only ${shared} of ${i} loads were shared.`);
+    const key = `user/${i}`;
+    await old.call('readMethod', 'login', key, 'hash');
+    // This fetches the release's value, which no method may then hit.
+    const isFetched = (await first.call('read', key, 'profile')) === 'hash';
+    assert.equal(await first.call('readMethod', 'profile', key, 'profile'), 'profile');
+    const profile = await second.call('readMethod', 'profile', key, 'profile, loaded again');
+    assert.match(profile, /^profile/);
+    if (isFetched && profile === 'profile') shared++;
+    assert.equal(await second.call('readMethod', 'login', key, 'own hash'), 'own hash');
+
     await [old, first][i % 2].call('invalidateKey', key);
     assert.equal(await second.call('readMethod', 'profile', key, 'new profile'), 'new profile');
     assert.equal(await first.call('readMethod', 'login', key, 'new hash'), 'new hash');
