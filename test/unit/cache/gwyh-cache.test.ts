@@ -256,6 +256,23 @@ it('bypassWhenIsolated keeps nothing from before or during an outage', async () 
   expect(['before', 'during', 'after'].filter(key => b.has(key))).toEqual(['after']);
 });
 
+it.each([
+  ['invalidate', ['a', 'b', 'a']],
+  ['invalidateTag', ['tag:a', 'tag:b']],
+])('%s() takes an array, and drops nothing if it is empty or has a wrong name', async (method, names) => {
+  const { a, b, network } = await start();
+  const keys = ['a', 'b', 'c'];
+  const held = () => [a, b].map(cache => keys.filter(key => cache.has(key)));
+  for (const key of keys) for (const cache of [a, b]) await fill(cache, key, { tags: [`tag:${key}`] });
+
+  await a[method]([]);
+  await expect(a[method]([...names, 42])).rejects.toThrow('cannot be 42');
+  expect(held()).toEqual([keys, keys]);
+
+  await network.until(a[method](names, { confirm: true }));
+  expect(held()).toEqual([['c'], ['c']]);
+});
+
 it('names invalid arguments', async () => {
   const { a, instances } = await start();
   expect(() => new GwyhCache()).toThrow('pass a GwyhNode');
