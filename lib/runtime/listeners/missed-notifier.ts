@@ -104,7 +104,8 @@ export class MissedNotifier {
     this.logger.warn(
       'GWYH_EVENT_MISSED',
       `Missed events: this instance ran beside others for ${Math.round(apartMs / 1_000)} s before it joined them. ` +
-        'Check "peers" (GWYH_PEERS), DNS and the firewall.',
+        'If the log also reports CPU starvation, give the instances more CPU. Otherwise check "peers" ' +
+        '(GWYH_PEERS), DNS and the firewall.',
     );
     for (const channel of channels) this.pendingChannels.add(channel);
     this.notifications.add({ reason: 'lost' });
