@@ -26,7 +26,7 @@ export const SECTIONS = {
   Shutdown: SHUTDOWN_WARNINGS,
   Cache: CACHE_WARNINGS,
   'Keyv store': KEYV_WARNINGS,
-  'GraphQL and socket.io': ADAPTER_WARNINGS,
+  Adapters: ADAPTER_WARNINGS,
 };
 
 /** Only the command line imports this, so that no application loads the texts. */

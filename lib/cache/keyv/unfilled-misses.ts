@@ -69,8 +69,8 @@ export class UnfilledMisses {
       CODE,
       `This instance keeps getting cache misses for keys that another instance has set, such as ${quoteKey(key)}, ` +
         'and does not set them itself. GwyhKeyvStore does not share values between instances, so keep revoked ' +
-        'tokens, sessions and version keys in a shared store, such as Redis. If such a store already answers these ' +
-        `reads, add "${CODE}" to "mutedWarnings".`,
+        'tokens, one-time codes, sessions and version keys in your database, as in docs/guides/redis.md. If a shared ' +
+        `store already answers these reads, add "${CODE}" to "mutedWarnings".`,
       prefixOf(key),
     );
   }

@@ -27,7 +27,9 @@ const MAX_FILES = 300;
 
 const { values } = parseArgs({ options: { lint: { type: 'boolean' }, matrix: { type: 'boolean' } } });
 /** These need optional peers, which the other entry points must do without. */
-const WITH_PEERS = ['prometheus', 'opentelemetry', 'socket.io', 'graphql'].map(entry => `${name}/${entry}`);
+const WITH_PEERS = ['prometheus', 'opentelemetry', 'socket.io', 'graphql', 'throttler'].map(
+  entry => `${name}/${entry}`,
+);
 const ENTRY_POINTS = Object.keys(exports)
   .filter(path => !path.endsWith('.json'))
   .map(path => name + path.slice(1))

@@ -118,6 +118,13 @@ const CHECKS = {
     await here.publish('commentAdded', { id: 1 });
     await expect.poll(() => received, WAIT).toEqual([{ id: 1 }]);
   },
+  async './throttler'({ GwyhThrottlerStorage }) {
+    const [here, there] = [new GwyhThrottlerStorage(a), new GwyhThrottlerStorage(b)];
+    await here.increment('ann', 60_000, 0, 60_000, 'default');
+    await expect
+      .poll(() => there.increment('ann', 60_000, 1e6, 60_000, 'default'), WAIT)
+      .toMatchObject({ isBlocked: true });
+  },
 };
 
 it.each(Object.keys(exports).filter(path => !path.endsWith('.json')))('the entry point %s works', async path => {

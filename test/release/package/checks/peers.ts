@@ -10,6 +10,7 @@ import { GwyhPubSub } from 'nestjs-gwyh/graphql';
 import { traceGwyh } from 'nestjs-gwyh/opentelemetry';
 import { registerGwyhMetrics } from 'nestjs-gwyh/prometheus';
 import { GwyhIoAdapter } from 'nestjs-gwyh/socket.io';
+import { GwyhThrottlerStorage } from 'nestjs-gwyh/throttler';
 import { Registry } from 'prom-client';
 import { firstValueFrom, interval, lastValueFrom, Subject } from 'rxjs';
 
@@ -79,6 +80,8 @@ async function main(): Promise<void> {
   assert.deepEqual(dates, [new Date(1)]);
   const io = new GwyhIoAdapter(app).createIOServer(undefined as never);
   assert.deepEqual(await io.serverSideEmitWithAck('ping'), []);
+  const storage = new GwyhThrottlerStorage(app.get(GwyhNode));
+  assert.equal((await storage.increment('ann', 1_000, 0, 0, 'default')).isBlocked, true);
   await app.close();
 }
 
