@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** A reader needs longer than this to enter the next command, and an invalidation far less to arrive. */
-const TYPING_MS = 500;
+/** A reader needs longer than this to enter the next command. The recheck comes a second after a write. */
+const TYPING_MS = 1_200;
 
 export const TUTORIAL = readFileSync(join(import.meta.dirname, '../../docs/getting-started.md'), 'utf8');
 
