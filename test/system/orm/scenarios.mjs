@@ -287,9 +287,12 @@ const PRODUCTS = [
       async function assertCached(product) {
         await assertServed(instances, ['products/findAll'], [product]);
         await assertServed(instances, ['products/findOne', product.id], product);
-        const loads = await a.count('loads');
-        await Promise.all([a.call('products/findAll'), a.call('products/findOne', product.id)]);
-        assert.equal(await a.count('loads'), loads);
+        // The write's recheck may come between the two counts.
+        await until(async () => {
+          const loads = await a.count('loads');
+          await Promise.all([a.call('products/findAll'), a.call('products/findOne', product.id)]);
+          return (await a.count('loads')) === loads;
+        });
       }
       await assertServed(instances, ['products/findAll'], []);
       await assert.rejects(b.call('products/findOne', 1), /EntityNotFound/);
