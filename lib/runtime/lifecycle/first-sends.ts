@@ -1,19 +1,30 @@
-import { put, Timer } from '../../engine/index.js';
+import { type GwyhEngine, put, Timer } from '../../engine/index.js';
 import { GwyhClosedError, GwyhNotReadyError } from '../base/errors.js';
 import { hasFakeTimers, isTestWorker } from '../config/test-worker.js';
 import type { EarlyEvent, JoinWait } from '../events/emitter.js';
 import type { OutgoingEvent, OutgoingRoute } from '../groups/owner/outgoing-event.js';
+import type { EnginePump } from '../messaging/pump/engine-pump.js';
 import { SILENCE_MS } from '../monitoring/warnings/connection-warnings.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { JOIN_MS } from '../routing/directory/join-progress.js';
+import type { Connectivity } from './connectivity.js';
+import type { Messaging } from './messaging.js';
 import type { NodeParts } from './node-parts.js';
-import type { RunningNode } from './running-node.js';
 import { awaitsSession } from './unsent-events.js';
 
 const POLL_MS = 5;
 
 /** Each of these takes a promise and an Observable. Further events share one wait, which never fails. */
 const MAX_EARLY_EVENTS = 16_384;
+
+/** See `RunningNode`. */
+interface FirstSendsHost {
+  readonly engine: GwyhEngine;
+  readonly pump: EnginePump;
+  readonly messaging: Messaging;
+  readonly connectivity: Connectivity;
+  explainPendingJoin(): string | undefined;
+}
 
 /** The emits that wait for the join together. */
 interface Arrival extends PromiseWithResolvers<void> {
@@ -38,7 +49,7 @@ export class FirstSends implements JoinWait {
 
   constructor(
     private readonly parts: NodeParts,
-    private readonly node: RunningNode,
+    private readonly node: FirstSendsHost,
   ) {
     const { network, isPeersDefault, isBindFlexible } = parts.settings;
     this.startedAt = network.now();

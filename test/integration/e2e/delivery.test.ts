@@ -188,7 +188,7 @@ describe('a burst', () => {
     const { sender, handled } = await pair({}, { maxSendQueueBytes: '64KiB' });
     for (const _ of range(500)) sender.client.emit('work', 'x'.repeat(1_000));
     await network.until(sender.app.close());
-    expect(sender.logger.of('warn')).toEqual([
+    expect(sender.logger.of('error')).toEqual([
       expect.stringContaining('maxSendQueueBytes'),
       expect.stringContaining(`(and ${500 - handled.length - 2} more like this)`),
     ]);
