@@ -62,7 +62,6 @@ async function bundleCode(source, entries, target, formatOptions, plugins = []) 
   });
 }
 
-/** Uses Rollup, because Rolldown's plugin for declarations needs Node.js 22. */
 async function bundleDeclarations(source) {
   // This hook redirects imports to any entry point that exports the type, so the cache's types would import Nest's.
   const declarations = { ...dts(), generateBundle: undefined };

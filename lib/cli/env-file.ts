@@ -13,7 +13,7 @@ export function loadEnvFiles(paths: readonly string[], environment: NodeJS.Proce
 }
 
 function readVariables(path: string): [name: string, value: string][] {
-  // The parser of Nest's ConfigModule. That of Node.js differs from it, and between its own versions.
+  // The parser of Nest's ConfigModule. That of Node.js reads quotes and `NAME: value` differently.
   const variables = Object.entries(parse(readText(path))).filter(([name]) => /^GWYH_\w+$/.test(name));
   if (variables.length === 0)
     printError(`warning: ${JSON.stringify(path)} sets no GWYH_* variable. Is it the right file, and in UTF-8?`);

@@ -1,5 +1,4 @@
 import { hasRecentFinding, keepsFlushing, staysBehind } from './cache-trends.js';
-import { groupBy } from './group-by.js';
 import type { Observation } from './observation.js';
 import type { Problem } from './views.js';
 
@@ -17,7 +16,7 @@ export function findCacheProblems({ member, caches = [], isSilent, statusAgeMs =
 
 /** Turns the problems of replicas into those of their service. */
 export function countCacheProblems(problems: readonly Problem[]): Problem[] {
-  return [...groupBy(problems, ({ text }) => text)].map(([text, alike]) => ({
+  return [...Map.groupBy(problems, ({ text }) => text)].map(([text, alike]) => ({
     level: alike[0].level,
     text: `${text} on ${alike.length} ${alike.length === 1 ? 'replica' : 'replicas'}`,
   }));

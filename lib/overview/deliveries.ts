@@ -1,5 +1,4 @@
 import type { DeliveryStatistics } from '../runtime/index.js';
-import { groupBy } from './group-by.js';
 import { handlersOf, type Observation } from './observation.js';
 import { addCounts, sum } from './rates.js';
 import { takesDelivery } from './recipients.js';
@@ -14,7 +13,7 @@ export function describeDeliveries(services: ReadonlyMap<string, readonly Observ
     return { name, rows: running.flatMap(rowsOf), handlers: running.flatMap(handlersOf) };
   });
   return live.flatMap(({ name: from, rows }) =>
-    [...groupBy(rows, row => JSON.stringify([row.pattern, row.service, row.queue]))]
+    [...Map.groupBy(rows, row => JSON.stringify([row.pattern, row.service, row.queue]))]
       .sort(([a], [b]) => a.localeCompare(b))
       .map(([, alike]): DeliveryView => {
         const [{ pattern, service, queue }] = alike;
@@ -45,7 +44,7 @@ export function backlogOf(delivery: Pick<DeliveryView, 'waiting' | 'waitingForKe
 /** Each replica of the emitter names one key, and several may name the same. */
 function findBusiestKey(rows: readonly Row[]): DeliveryView['busiestKey'] {
   const named = rows.flatMap(({ busiestKey }) => busiestKey ?? []);
-  const keys = [...groupBy(named, ({ key }) => key)].map(([key, lines]) => ({
+  const keys = [...Map.groupBy(named, ({ key }) => key)].map(([key, lines]) => ({
     key,
     waiting: sum(lines, line => line.waiting),
     oldestMs: Math.max(...lines.map(line => line.oldestMs)),

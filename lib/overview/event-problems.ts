@@ -1,5 +1,4 @@
 import { backlogOf } from './deliveries.js';
-import { groupBy } from './group-by.js';
 import { addCounts, FAILING, figuresOf, MIN_EVIDENCE, type Rates, sum } from './rates.js';
 import { takesDelivery } from './recipients.js';
 import type { DeliveryView, Problem } from './views.js';
@@ -17,7 +16,7 @@ type ServiceRates = ReadonlyMap<string, readonly Rates[]>;
 export function findEventProblems(name: string, rates: ServiceRates, deliveries: readonly DeliveryView[]): Problem[] {
   const events = (rates.get(name) ?? []).filter(({ kind }) => kind === 'event');
   const patternsOf = (direction: Rates['direction']): [string, Rates[]][] => [
-    ...groupBy(
+    ...Map.groupBy(
       events.filter(row => row.direction === direction),
       row => row.pattern,
     ),

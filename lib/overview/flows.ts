@@ -1,5 +1,4 @@
 import { OTHER_PATTERNS } from '../runtime/index.js';
-import { groupBy } from './group-by.js';
 import { handlersOf, type Observation } from './observation.js';
 import { FAILING, figuresOf, type Rates, sum } from './rates.js';
 import { handles } from './recipients.js';
@@ -18,9 +17,9 @@ export function findFlows(services: ReadonlyMap<string, readonly Observation[]>)
       name,
       isAlone: replicas.length === 1,
       isMeasured: replicas.every(replica => replica.rates !== undefined),
-      requests: groupBy(rates, row => row.to ?? ''),
-      emitted: [...groupBy(events('sent'), row => row.pattern)],
-      handled: groupBy(events('handled'), row => row.pattern),
+      requests: Map.groupBy(rates, row => row.to ?? ''),
+      emitted: [...Map.groupBy(events('sent'), row => row.pattern)],
+      handled: Map.groupBy(events('handled'), row => row.pattern),
       handlers: [...new Map(handlers.map(handler => [handler.pattern, handler])).values()],
     };
   });

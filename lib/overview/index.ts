@@ -1,6 +1,5 @@
 /** Turns the members' statuses into services, for the command line and the dashboard. Not an entry point. */
 export { type CacheTrend, followCaches, keepsFlushing } from './cache-trends.js';
-export { groupBy } from './group-by.js';
 export { findHideable } from './internal-patterns.js';
 export { handles } from './recipients.js';
 export { handlersOf, hostOf, namesOf, type Observation, serviceOf } from './observation.js';

@@ -1,6 +1,5 @@
 import { type MemberInfo, type NodeStatus, type PatternInfo, UNKNOWN_SERVICE } from '../runtime/index.js';
 import type { CacheTrend } from './cache-trends.js';
-import { groupBy } from './group-by.js';
 import type { Rates } from './rates.js';
 
 /** What a tool has learned of one member. */
@@ -35,7 +34,7 @@ export function handlersOf({ status, advertised }: Observation): readonly Patter
 
 /** By id: the `name` tag, or the host, or the address. Members that share a host are told apart by their ports. */
 export function namesOf(observations: readonly Known[]): Map<string, string> {
-  const byHost = groupBy(observations, each => hostOf(each) ?? '');
+  const byHost = Map.groupBy(observations, each => hostOf(each) ?? '');
   return new Map(
     observations.map(each => {
       const { id, tags, address } = each.member;

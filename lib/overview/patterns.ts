@@ -1,4 +1,3 @@
-import { groupBy } from './group-by.js';
 import { isInternal } from './internal-patterns.js';
 import { handlersOf, type Observation } from './observation.js';
 import { compare } from './order.js';
@@ -11,10 +10,10 @@ const keyOf = ({ direction, pattern, kind, queue }: Omit<PatternView, 'lastError
 /** What the replicas of one service handle and send. @param names of the members, by id. */
 export function describePatterns(replicas: readonly Observation[], names: ReadonlyMap<string, string>): PatternView[] {
   const rates = replicas.flatMap(replica => replica.rates ?? []);
-  const measured = groupBy(rates, keyOf);
+  const measured = Map.groupBy(rates, keyOf);
   const errors = findLastErrors(replicas, names);
   const handlers = replicas.flatMap(handlersOf).map(row => ({ ...row, direction: 'handled' as const }));
-  return [...groupBy([...handlers, ...rates], keyOf)]
+  return [...Map.groupBy([...handlers, ...rates], keyOf)]
     .sort(([a], [b]) => compare(a, b))
     .map(([key, [{ kind, direction, pattern, queue }]]) => {
       const rows = measured.get(key);

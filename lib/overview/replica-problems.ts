@@ -1,5 +1,4 @@
 import type { AvoidedMember } from '../runtime/index.js';
-import { groupBy } from './group-by.js';
 import { type Observation, serviceOf } from './observation.js';
 import { FAILING, figuresOf, MIN_EVIDENCE, percentileOf, type Rates } from './rates.js';
 import type { Problem } from './views.js';
@@ -21,9 +20,9 @@ export function findAvoided(members: readonly Observation[]): Map<string, Avoide
   const services = new Map(members.map(each => [each.member.id, serviceOf(each)]));
   const reporting = members.filter(({ rates }) => rates !== undefined);
   const avoided = new Map<string, AvoidedMember['reason']>();
-  for (const zone of groupBy(reporting, ({ member }) => member.zone).values()) {
+  for (const zone of Map.groupBy(reporting, ({ member }) => member.zone).values()) {
     const reports = zone.flatMap(({ status }) => status!.statistics!.avoided);
-    for (const [id, votes] of groupBy(reports, report => report.id)) {
+    for (const [id, votes] of Map.groupBy(reports, report => report.id)) {
       const callers = zone.filter(({ rates }) => rates!.some(({ to, count }) => to === services.get(id) && count > 0));
       const worse = votes.find(({ reason }) => reason !== 'slow');
       if (worse !== undefined) avoided.set(id, worse.reason);
@@ -43,7 +42,7 @@ export function findReplicaProblems(
   const slow = new Set<Rates>();
   const failing = new Set<Rates>();
   // Per pattern, because replicas may get different mixes of cheap and expensive ones.
-  for (const rows of groupBy(measured, row => JSON.stringify([row.kind, row.pattern, row.queue])).values()) {
+  for (const rows of Map.groupBy(measured, row => JSON.stringify([row.kind, row.pattern, row.queue])).values()) {
     const latencies = rows.map(row => percentileOf([row], 0.5));
     const errorRatios = rows.map(row => figuresOf([row]).errorRatio);
     const slowMs = OUTLIER_RATIO * (lowerMedian(latencies) + SLACK_MS);

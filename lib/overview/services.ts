@@ -3,7 +3,6 @@ import { describeCaches } from './caches.js';
 import { describeDeliveries } from './deliveries.js';
 import { findEventProblems } from './event-problems.js';
 import { findFlows } from './flows.js';
-import { groupBy } from './group-by.js';
 import { withoutRatesOf } from './internal-patterns.js';
 import { namesOf, type Observation, serviceOf } from './observation.js';
 import { compare, rankOf } from './order.js';
@@ -23,13 +22,13 @@ const MAX_PROBLEMS = 6;
  */
 export function summarize(members: readonly Observation[], hidden: ReadonlySet<string> = new Set()): Overview {
   const names = namesOf(members);
-  const groups = groupBy(
+  const groups = Map.groupBy(
     members.filter(({ member }) => member.state !== 'left'),
     serviceOf,
   );
   const shown = new Map([...groups].map(([name, replicas]) => [name, withoutRatesOf(hidden, replicas)]));
   const avoided = findAvoided(members);
-  const incoming = groupBy(
+  const incoming = Map.groupBy(
     withoutRatesOf(hidden, members).flatMap(({ rates }) => rates ?? []),
     row => row.to ?? '',
   );
@@ -109,7 +108,7 @@ function pickWorst(problems: readonly Problem[]): Problem[] {
 
 function countProblems(replicas: readonly ReplicaView[]): Problem[] {
   const problems = replicas.flatMap(({ problem }) => problem ?? []);
-  return [...groupBy(problems, ({ text }) => text)].map(([text, alike]) => ({
+  return [...Map.groupBy(problems, ({ text }) => text)].map(([text, alike]) => ({
     level: alike[0].level,
     text: `${alike.length} ${text}`,
   }));

@@ -1,5 +1,4 @@
 import { backlogOf } from './deliveries.js';
-import { groupBy } from './group-by.js';
 import type { Observation } from './observation.js';
 import { type Rates, sum } from './rates.js';
 import { handles } from './recipients.js';
@@ -27,7 +26,7 @@ export function measureWorkloads(
   deliveries: readonly DeliveryView[],
 ): Map<string, Workload> {
   const streams = [...services].flatMap(([name, replicas]) => replicas.flatMap(each => streamsOf(name, each)));
-  const byPattern = groupBy(streams, ({ pattern }) => pattern);
+  const byPattern = Map.groupBy(streams, ({ pattern }) => pattern);
   const consumers = [...services].flatMap(([name, replicas]) => consumersOf(name, replicas, byPattern));
   const finishedRates = finishedRatesOf(consumers);
   return new Map(
@@ -60,7 +59,7 @@ function consumersOf(
   byPattern: ReadonlyMap<string, readonly Stream[]>,
 ): Consumer[] {
   const handlers = ratesOf(replicas).filter(row => row.kind === 'event' && row.direction === 'handled');
-  return [...groupBy(handlers, row => JSON.stringify([row.pattern, row.queue])).values()].map(rows => {
+  return [...Map.groupBy(handlers, row => JSON.stringify([row.pattern, row.queue])).values()].map(rows => {
     const [handler] = rows;
     const names = handler.wildcards ? [...byPattern.keys()].filter(name => handles(handler, name)) : [handler.pattern];
     const streams = names.flatMap(name => byPattern.get(name) ?? []).filter(({ to = service }) => to === service);

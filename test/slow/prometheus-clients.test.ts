@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { ROOT } from '../repository/docs/pages.js';
 
-/** An application with the built package. A copy of prom-client stands in for its successor, which needs Node.js 22. */
+/** An application with the built package. A copy of prom-client stands in for its successor. */
 function install(clients) {
   const folder = mkdtempSync(join(tmpdir(), 'gwyh-metrics-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

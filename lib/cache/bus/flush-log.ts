@@ -55,8 +55,10 @@ export class FlushLog {
       reason,
       entries,
     });
-    const throttle = this.throttles.get(settings) ?? new LogThrottle(this.node.clock, LOG_INTERVAL_MS);
-    this.throttles.set(settings, throttle);
+    const throttle = this.throttles.getOrInsertComputed(
+      settings,
+      () => new LogThrottle(this.node.clock, LOG_INTERVAL_MS),
+    );
     if (!throttle.admit(reason)) return;
     const dropped = `${entries} cache ${entries === 1 ? 'entry' : 'entries'}`;
     const message = `${CACHE_TYPES[this.topic]} flushed ${dropped} (reason: ${reason}, count: ${this.counts[reason]}). ${CAUSES[reason]}`;

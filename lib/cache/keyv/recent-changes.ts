@@ -106,11 +106,6 @@ export class RecentChanges {
   }
 
   private historyOf(id: string): History {
-    let history = this.histories.get(id);
-    if (history === undefined) {
-      history = { dropped: [], droppedAt: -Infinity, disagreements: 0 };
-      this.histories.set(id, history);
-    }
-    return history;
+    return this.histories.getOrInsertComputed(id, () => ({ dropped: [], droppedAt: -Infinity, disagreements: 0 }));
   }
 }

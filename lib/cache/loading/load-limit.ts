@@ -50,10 +50,7 @@ export class LoadLimit {
     if (waitMs <= 0) return undefined;
     const running = this.byId.get(loadIdOf(read))!;
     if (running.waiting !== undefined) return running.waiting.promise;
-    let resolve: () => void;
-    const promise = new Promise<void>(each => {
-      resolve = each;
-    });
+    const { promise, resolve } = Promise.withResolvers<void>();
     const end = (): void => {
       clearTimeout(timer);
       running.waiting = undefined;

@@ -4,8 +4,8 @@ import { tooLargeError } from './event-codec.js';
 import { EventProblem, EventTooLarge, propertyAccessor, within } from './event-problems.js';
 import { indexedBytes, isError } from './event-types.js';
 
-/** From Node.js 21 on. */
-const { isRawJSON } = JSON as { isRawJSON?: (value: unknown) => value is { rawJSON: string } };
+/** TypeScript 6, which TypeDoc uses, does not declare it. */
+const { isRawJSON } = JSON as JSON & { isRawJSON: (value: unknown) => value is { rawJSON: string } };
 
 /**
  * The value as Nest's own transports deliver it. Throws a GwyhEncodeError if JSON cannot hold it, and a
@@ -64,7 +64,7 @@ class JsonCopy {
     const isArray = Array.isArray(value);
     if (!isArray && Object.getPrototypeOf(value) !== Object.prototype) {
       if (types.isBoxedPrimitive(value) && !types.isSymbolObject(value)) return this.primitive(unbox(value));
-      if (isRawJSON?.(value)) return this.primitive(JSON.parse(value.rawJSON));
+      if (isRawJSON(value)) return this.primitive(JSON.parse(value.rawJSON));
       if (types.isTypedArray(value)) this.checkSize(indexedBytes(value.length));
     }
     if (this.ancestors.includes(value)) throw new EventProblem('is a circular reference');

@@ -1,6 +1,6 @@
-// Up to Node.js 22, an AsyncLocalStorage keeps its store as a property of the current async resource, so `enterWith()` in
-// one callback shows in every later callback of the same socket or timer. From Node.js 24 on, it shows in the rest of
-// the batch. A resource per callback prevents both, and one shared resource does as long as nothing is stored on it.
+// `enterWith()` in one callback shows in the rest of its batch. With `--no-async-context-frame`, the store is a property of
+// the current async resource, and so shows in every later callback of the same socket or timer. A resource per callback
+// prevents both, and one shared resource does as long as nothing is stored on it.
 import { AsyncResource } from 'node:async_hooks';
 
 type Callback = (a?: unknown, b?: unknown) => unknown;
@@ -92,7 +92,7 @@ export function createEmptyResource(): AsyncResource {
   return resource;
 }
 
-/** The symbol keys of a resource besides its two ids: one per AsyncLocalStorage in use, or one for all from Node.js 24 on. */
+/** The symbol keys of a resource besides its two ids: one for all stores, or one each without context frames. */
 function storesOf(resource: AsyncResource): symbol[] {
   // Deno lacks `triggerAsyncId()`.
   const ids: unknown[] = [resource.asyncId(), resource.triggerAsyncId?.()];

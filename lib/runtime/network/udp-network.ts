@@ -21,9 +21,6 @@ const lookupQueue = new LookupQueue(
   directLookup,
 );
 
-/** Older releases of Node.js measure only the whole process, which includes the compiler's threads. */
-const cpuUsage = (process as { threadCpuUsage?: typeof process.cpuUsage }).threadCpuUsage ?? process.cpuUsage;
-
 /** UDP sockets, names, clocks and randomness of the operating system. */
 export const udpNetwork: DatagramNetwork = {
   bind,
@@ -34,7 +31,7 @@ export const udpNetwork: DatagramNetwork = {
   resolveSrv: srvLookup,
   now: () => performance.now(),
   cpuTime() {
-    const { user, system } = cpuUsage();
+    const { user, system } = process.threadCpuUsage();
     return (user + system) / 1_000;
   },
   idleTime: () => performance.nodeTiming.idleTime,

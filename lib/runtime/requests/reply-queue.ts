@@ -46,7 +46,7 @@ export class ReplyQueue implements ReadyQueue {
     const { id } = request.from;
     if (request.registration.replyBytes <= SMALL_REPLY_BYTES) return this.run(request);
     if (!this.deferred.has(id) && this.hasRoom(id)) return this.reserveAndRun(request);
-    this.deferred.set(id, (this.deferred.get(id) ?? new Set<ServedRequest>()).add(request));
+    this.deferred.getOrInsertComputed(id, () => new Set()).add(request);
   }
 
   /**
@@ -72,8 +72,7 @@ export class ReplyQueue implements ReadyQueue {
 
   whenWritable(request: ServedRequest): Promise<void> {
     if (request.isOver || this.isWritable(request)) return Promise.resolve();
-    const waiting = this.writers.get(request) ?? [];
-    this.writers.set(request, waiting);
+    const waiting = this.writers.getOrInsertComputed(request, () => []);
     return new Promise(resolve => void waiting.push(resolve));
   }
 

@@ -81,9 +81,9 @@ function listHandlers(catalog: Catalog): Handlers {
  * Those have a queue group in common or, without groups, most of their patterns.
  */
 function findDifference(one: Handlers, other: Handlers): [string, string] | undefined {
-  if (one === other || [...one.groups].some(group => other.groups.has(group))) return undefined;
-  const onlyOne = [...one.patterns].filter(pattern => !other.patterns.has(pattern));
-  const onlyOther = [...other.patterns].filter(pattern => !one.patterns.has(pattern));
+  if (one === other || !one.groups.isDisjointFrom(other.groups)) return undefined;
+  const onlyOne = [...one.patterns.difference(other.patterns)];
+  const onlyOther = [...other.patterns.difference(one.patterns)];
   const distinct = Math.min(onlyOne.length, onlyOther.length);
   const common = one.patterns.size - onlyOne.length;
   const haveOwnGroups = one.groups.size > 0 && other.groups.size > 0;

@@ -33,7 +33,6 @@ export async function startPair(options = {}) {
 
 /** A promise, and the function that resolves it. */
 export function gate() {
-  let open;
-  const promise = new Promise(resolve => (open = resolve));
+  const { promise, resolve: open } = Promise.withResolvers();
   return { promise, open };
 }

@@ -32,7 +32,7 @@ export class Wait {
   readonly firstPending: number;
   lastPending: number;
   private lastCallerAt: number;
-  private resolve!: () => void;
+  private readonly resolve: () => void;
 
   /** @param survey undefined in `capping`, which is too short to compare listeners. */
   constructor(
@@ -42,9 +42,7 @@ export class Wait {
     private readonly beganAt: number,
     onTimeout: (wait: Wait, now: number) => void,
   ) {
-    this.promise = new Promise(resolve => {
-      this.resolve = resolve;
-    });
+    ({ promise: this.promise, resolve: this.resolve } = Promise.withResolvers<void>());
     this.timer = new Timer(now => onTimeout(this, now));
     this.chargedUntil = beganAt;
     this.progressAt = beganAt;

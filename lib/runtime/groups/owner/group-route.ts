@@ -140,10 +140,7 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
     return `queue group ${describeValue(this.group)} at ${this.parts.labels.nameOf(awaited)}`;
   }
 
-  /**
-   * Assumes that the callers are the group's handlers. Finding out with AsyncLocalStorage would slow every promise up
-   * to Node.js 22.
-   */
+  /** Assumes that the callers are the group's handlers. Finding out would take an AsyncLocalStorage context per call. */
   override isBlockedBy(callers: number): boolean {
     const running = this.receiver.countRunning(this.group);
     return running > 0 && callers >= running;

@@ -26,7 +26,6 @@ export class StoppedLoopWarning {
   check(): void {
     const stoppedMs = activeMs() - this.activeMs;
     if (this.cancel === undefined || stoppedMs < STOPPED_MS) return;
-    // Node.js 20 counts the CPU time of all threads, so a busy process hides the stop there.
     if (udpNetwork.cpuTime!() - this.cpuMs > stoppedMs * MAX_CPU_SHARE) return;
     this.stop();
     this.logger.warn(

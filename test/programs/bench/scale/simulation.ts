@@ -7,7 +7,7 @@ import { type Instance, startInstance } from './instance.js';
 export type Meter = () => number;
 
 export function cpuMs(): number {
-  const { user, system } = process.threadCpuUsage?.() ?? process.cpuUsage();
+  const { user, system } = process.threadCpuUsage();
   return (user + system) / 1_000;
 }
 

@@ -22,12 +22,6 @@ import { gwyh, GwyhBusyError, GwyhClientProxy, GwyhModule, GwyhServer } from '..
 import { handler, moduleOf, startCluster } from '../../applications.js';
 import { MemoryLogger } from '../../memory-logger.js';
 
-function deferred() {
-  let resolve;
-  const promise = new Promise(done => (resolve = done));
-  return { promise, resolve };
-}
-
 /** Application 1 serves 'work' behind `wrap`, inside a transaction whose steps are recorded. */
 async function start(run, { wrap = values => values, asHook = false, ...options } = {}) {
   const steps = [];
@@ -72,7 +66,7 @@ describe('a cancelled request', () => {
     ['a promise', work => work, 60_000],
     ['an Observable of one value', from, 5_000],
   ])('commits after %s, and aborts its signal at once', async (_, convert, ms) => {
-    const work = deferred();
+    const work = Promise.withResolvers();
     let signal;
     const { cluster, steps, cancel } = await start((__, context) => {
       signal = context.getSignal();
@@ -88,7 +82,7 @@ describe('a cancelled request', () => {
   });
 
   it.runIf('registerPreRequestHook' in NestMicroservice.prototype)('lets a pre-request hook finish', async () => {
-    const work = deferred();
+    const work = Promise.withResolvers();
     const { cluster, steps, cancel } = await start(() => work.promise, { asHook: true });
     await cancel();
     expect(steps).toEqual([]);
@@ -98,7 +92,7 @@ describe('a cancelled request', () => {
   });
 
   it('lets a commit finish that follows the reply', async () => {
-    const commit = deferred();
+    const commit = Promise.withResolvers();
     const wrap = values => values.pipe(concatWith(from(commit.promise).pipe(ignoreElements())));
     const { cluster, client, steps } = await start(() => 'done', { wrap });
     await firstValueFrom(client.send('work'));
@@ -121,7 +115,7 @@ describe('a cancelled request', () => {
   });
 
   it('ends an endless synchronous stream that the handler returns afterwards', async () => {
-    const work = deferred();
+    const work = Promise.withResolvers();
     const { cluster, steps, cancel } = await start(() => work.promise);
     await cancel();
     work.resolve(range(Infinity));
@@ -145,7 +139,7 @@ describe('a cancelled request', () => {
   });
 
   it('holds the drain until its interceptors have ended', async () => {
-    const [work, commit] = [deferred(), deferred()];
+    const [work, commit] = [Promise.withResolvers(), Promise.withResolvers()];
     const wrap = switchMap(() => commit.promise);
     const { cluster, steps, cancel, server } = await start(() => work.promise, { wrap });
     await cancel();
@@ -160,7 +154,7 @@ describe('a cancelled request', () => {
   });
 
   it('counts against the memory limit until its handler has ended', async () => {
-    const work = deferred();
+    const work = Promise.withResolvers();
     let runs = 0;
     const { cluster, client, cancel } = await start(() => (runs++, work.promise), { maxSendQueueBytes: 65_536 });
     // The smallest limit is 4 MiB, and a request counts with its encoded and its decoded data.
@@ -174,7 +168,7 @@ describe('a cancelled request', () => {
 });
 
 it('a request whose caller is cut off commits', async () => {
-  const work = deferred();
+  const work = Promise.withResolvers();
   const { cluster, client, steps } = await start(() => work.promise);
   client.send('work').subscribe({ error: () => undefined });
   await cluster.network.run(100);
