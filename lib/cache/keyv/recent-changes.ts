@@ -106,6 +106,11 @@ export class RecentChanges {
   }
 
   private historyOf(id: string): History {
-    return this.histories.getOrInsertComputed(id, () => ({ dropped: [], droppedAt: -Infinity, disagreements: 0 }));
+    let history = this.histories.get(id);
+    if (history === undefined) {
+      history = { dropped: [], droppedAt: -Infinity, disagreements: 0 };
+      this.histories.set(id, history);
+    }
+    return history;
   }
 }

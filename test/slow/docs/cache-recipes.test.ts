@@ -250,7 +250,7 @@ describe('the recipe for get, set and tags', () => {
         await vi.advanceTimersByTimeAsync(each.pauseMs);
       }
     };
-    for (const steps of fc.sample(fc.array(step, { minLength: 300, maxLength: 300 }), 4)) await run(steps);
+    for (const steps of await fc.sample(fc.array(step, { minLength: 300, maxLength: 300 }), 4)) await run(steps);
     expect(versionsBehind.length).toBeGreaterThan(20);
     expect(Math.max(...versionsBehind)).toBe(0);
   });

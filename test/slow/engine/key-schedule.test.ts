@@ -27,8 +27,8 @@ const clusterName = fc
 const run = { seed: 20_240_501, numRuns: 200 };
 
 describe('the key schedule agrees with an independent implementation', () => {
-  it('for the prologue and the salt of any cluster', () => {
-    fc.assert(
+  it('for the prologue and the salt of any cluster', async () => {
+    await fc.assert(
       fc.property(clusterName, name => {
         const encoded = new TextEncoder().encode(name);
         const P = B(32, undefined, L('prologue'), Uint8Array.of(encoded.length), encoded);
@@ -39,8 +39,8 @@ describe('the key schedule agrees with an independent implementation', () => {
     );
   });
 
-  it('for all keys of a pre-shared key', () => {
-    fc.assert(
+  it('for all keys of a pre-shared key', async () => {
+    await fc.assert(
       fc.property(clusterName, bytes(32), (name, raw) => {
         const keyring = Keyring.derive(name, [raw]);
         const psk = B(32, raw, L('psk'), keyring.prologue);
@@ -54,8 +54,8 @@ describe('the key schedule agrees with an independent implementation', () => {
     );
   });
 
-  it('for the MACs and the cookie', () => {
-    fc.assert(
+  it('for the MACs and the cookie', async () => {
+    await fc.assert(
       fc.property(
         bytes(32),
         bytes(64),
@@ -76,8 +76,8 @@ describe('the key schedule agrees with an independent implementation', () => {
     );
   });
 
-  it('for everything from the key exchange to the traffic keys', () => {
-    fc.assert(
+  it('for everything from the key exchange to the traffic keys', async () => {
+    await fc.assert(
       fc.property(
         fc.tuple(bytes(32), bytes(32), bytes(64), bytes(32)),
         fc.tuple(bytes(64), bytes(32), bytes(96)),
@@ -103,9 +103,9 @@ describe('the key schedule agrees with an independent implementation', () => {
     );
   });
 
-  it('for the envelope', () => {
+  it('for the envelope', async () => {
     const keyring = Keyring.derive('default', [new Uint8Array(32)]);
-    fc.assert(
+    await fc.assert(
       fc.property(bytes(24), fc.uint8Array({ maxLength: 1460 }), (nonce, body) => {
         const envelope = startEnvelope(body.length, buffer => buffer.set(nonce));
         envelope.body.set(body);
@@ -116,9 +116,9 @@ describe('the key schedule agrees with an independent implementation', () => {
     );
   });
 
-  it('for data datagrams', () => {
+  it('for data datagrams', async () => {
     const { primary: key } = Keyring.derive('default', [new Uint8Array(32)]);
-    fc.assert(
+    await fc.assert(
       fc.property(bytes(64), bytes(32), fc.uint8Array({ maxLength: 2000 }), fc.nat(5), (prk, nR, text, earlier) => {
         const session = createSession({
           role: 'initiator',

@@ -68,12 +68,12 @@ describe('the segment cache', () => {
     checkCache(cache);
   });
 
-  it('holds what it should of datagrams of any number and size of segments, when it has room for few', () => {
+  it('holds what it should of datagrams of any number and size of segments, when it has room for few', async () => {
     const segments = fc.array(fc.record({ gap: fc.nat(3), size: fc.integer({ min: 1, max: 400 }) }), { maxLength: 12 });
     // What nobody changes need not be settled. Without anything else in it a datagram is the frame itself.
     const fields = { segments, rest: fc.nat(1), isRead: fc.boolean(), isChanged: fc.boolean() };
     const datagrams = fc.array(fc.record(fields), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(datagrams, fc.integer({ min: 400, max: 3_000 }), (all, maxBytes) => {
         cache = new SegmentCache({ maxBytes, maxAgeMs: CACHE_MS });
         stream = new OriginStream(new Uint8Array(16), 1, 1, 0);
@@ -220,14 +220,14 @@ describe('segments far apart', () => {
     expect(stream.cached['overflow']).toBeUndefined();
   });
 
-  it('are found in their latest entry, among batches and skipped ranges in any order', () => {
+  it('are found in their latest entry, among batches and skipped ranges in any order', async () => {
     const entry = fc.record({
       block: fc.constantFrom(0, 64, 1_024, 65_536, 2 ** 32),
       offset: fc.integer({ min: 1, max: 40 }),
       span: fc.constantFrom(1, 1, 1, 3, 20, 256),
       isSkipped: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 40, size: 'max' }), fc.integer({ min: 1, max: 40 }), (entries, kept) => {
         cache = new SegmentCache({ maxBytes: CACHE_BYTES, maxAgeMs: kept });
         stream = new OriginStream(new Uint8Array(16), 1, 1, 0);
@@ -246,14 +246,14 @@ describe('segments far apart', () => {
 });
 
 describe('any order of segments', () => {
-  it('leaves those in the cache that came last', () => {
+  it('leaves those in the cache that came last', async () => {
     const segment = fc.record({
       stream: fc.nat(2),
       step: fc.oneof(fc.integer({ min: 1, max: 12 }), fc.constantFrom(64, 1_024)),
       bytes: fc.integer({ min: 1, max: MAX_FRAME_BYTES }),
       pauseMs: fc.nat(5),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(segment, { maxLength: 300 }),
         fc.integer({ min: 2_000, max: 60_000 }),

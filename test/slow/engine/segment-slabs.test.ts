@@ -52,7 +52,7 @@ describe('the memory of our own segments', () => {
     expect([sender.damaged, sender.buffers.size <= 2]).toEqual([0, true]);
   });
 
-  it('is never used again while any link has still to send them', () => {
+  it('is never used again while any link has still to send them', async () => {
     const steps = fc.array(
       fc.oneof(
         fc.record({ bytes: fc.oneof(fc.integer({ min: 500, max: 1_100 }), fc.integer({ min: 2_000, max: 150_000 })) }),
@@ -62,7 +62,7 @@ describe('the memory of our own segments', () => {
     );
     let segments = 0;
     let buffers = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(steps, todo => {
         const sender = new Sender();
         for (const step of todo) {

@@ -8,7 +8,7 @@ import { Run } from './run.js';
 /** Draws programs, and throws with the smallest one that behaves differently with the cache. */
 export async function checkPrograms(setup, numRuns) {
   const apps = await startApplications(setup);
-  const property = fc.asyncProperty(programs, async program => {
+  const property = fc.property(programs, async program => {
     const plain = await new Run(apps, program, false).complete();
     expect(plain.reads.filter(({ value, possible }) => !possible.has(value))).toHaveLength(0);
     // Such a program exhausts its pool by itself.
@@ -16,7 +16,7 @@ export async function checkPrograms(setup, numRuns) {
     const cached = await new Run(apps, program, true).complete();
     expect([...findDifferences(plain, cached)]).toEqual([]);
   });
-  await fc.assert(property, { numRuns, unbiased: true });
+  await fc.assert(property, { numRuns, plugins: [fc.unbiased()] });
   return apps.instances.map(({ cache }) => cache.stats());
 }
 

@@ -7,8 +7,8 @@ import { PositionSet } from '../../../lib/adapters/socket.io/position-set.js';
 const offset = fc.nat(200);
 const lists = fc.array(fc.uniqueArray(offset, { minLength: 1, maxLength: 120, size: 'max' }), { maxLength: 4 });
 
-it.each([0, 2 ** 31 - 100, 2 ** 40])('sets of positions from %i on agree with plain lists', base => {
-  fc.assert(
+it.each([0, 2 ** 31 - 100, 2 ** 40])('sets of positions from %i on agree with plain lists', async base => {
+  await fc.assert(
     fc.property(lists, lists, offset, offset, offset, (included, excluded, removed, from, to) => {
       const setOf = list => {
         const [first, ...rest] = list.toSorted((a, b) => a - b).map(each => base + each);
@@ -31,10 +31,10 @@ it.each([0, 2 ** 31 - 100, 2 ** 40])('sets of positions from %i on agree with pl
   );
 });
 
-it('unpacks the keys that were packed, in any order', () => {
+it('unpacks the keys that were packed, in any order', async () => {
   const key = fc.tuple(fc.constantFrom('a.', 'a.L', 'L1.', '77.'), fc.integer({ min: 0, max: 2 ** 40 }));
   const keys = fc.array(key.map(parts => parts.join('')));
-  fc.assert(fc.property(keys, list => void expect(unpackKeys(packKeys(list))).toEqual(list)));
+  await fc.assert(fc.property(keys, list => void expect(unpackKeys(packKeys(list))).toEqual(list)));
 });
 
 it('frees the fetched packets that were used least recently, by size and by age', () => {

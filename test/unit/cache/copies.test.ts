@@ -111,7 +111,7 @@ function changeEverything(root) {
 it('each read equals the loaded value, whatever its loader and earlier readers have changed since', async () => {
   const { a, warnings } = await startPair();
   let runs = 0;
-  const property = fc.asyncProperty(graphs, async graph => {
+  const property = fc.property(graphs, async graph => {
     const key = `graph:${runs++}`;
     const expected = describe(build(graph));
     const loaded = build(graph);

@@ -34,8 +34,8 @@ it('reads the flags of a tracked transaction of release 0.15.0', () => {
   });
 });
 
-it('reads what it wrote, whatever follows', () => {
-  fc.assert(
+it('reads what it wrote, whatever follows', async () => {
+  await fc.assert(
     fc.property(message, fc.uint8Array(), (sent, trailing) => {
       // The first further byte holds the flags, which mean nothing without this one.
       if (!sent.invalidation.isFollowed) trailing[0] &= ~1;

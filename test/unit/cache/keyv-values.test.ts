@@ -20,7 +20,7 @@ async function start(wrap) {
 
 const text = fc.constantFrom('', ':', '::', ':base64:YQ==', ':)', 'a:b', '":', '__proto__', ',"expires":1}');
 const leaves = [text, fc.double(), fc.boolean(), fc.constant(null), fc.string().map(Buffer.from), fc.date()];
-const values = fc.sample(fc.anything({ key: text, values: leaves, maxDepth: 3 }), 300);
+const values = await fc.sample(fc.anything({ key: text, values: leaves, maxDepth: 3 }), 300);
 const roundTrip = store =>
   Promise.all(values.map((value, i) => store.set(`${i}`, [value]).then(() => store.get(`${i}`))));
 

@@ -15,8 +15,8 @@ const graphs = fc.integer({ min: 1, max: 12 }).chain(count => {
 
 const overlaps = (a, b) => 2 * Math.abs(a.x - b.x) < a.width + b.width && 2 * Math.abs(a.y - b.y) < a.height + b.height;
 
-it('keeps boxes and labels apart and inside the picture, with cycles, loops and idle services too', () => {
-  fc.assert(
+it('keeps boxes and labels apart and inside the picture, with cycles, loops and idle services too', async () => {
+  await fc.assert(
     fc.property(graphs, ([sizes, edges, isVertical]) => {
       const layout = layOutGraph(sizes, edges, isVertical);
       const items = [

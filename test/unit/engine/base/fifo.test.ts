@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { Fifo } from '../../../../lib/engine/base/fifo.js';
 
 describe('a queue', () => {
-  it('agrees with an array, whatever is pushed and shifted', () => {
+  it('agrees with an array, whatever is pushed and shifted', async () => {
     const step = fc.constantFrom('push', 'push', 'shift', 'clear');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), steps => {
         const fifo = new Fifo<number>();
         let model: number[] = [];

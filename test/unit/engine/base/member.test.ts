@@ -34,8 +34,8 @@ describe('a membership update', () => {
     expect(supersedes(held, { incarnation: 1, state: 'suspect' })).toBe(false);
   });
 
-  it('is in a strict order: nothing replaces itself, and of two different ones exactly one replaces the other', () => {
-    fc.assert(
+  it('is in a strict order: nothing replaces itself, and of two different ones exactly one replaces the other', async () => {
+    await fc.assert(
       fc.property(news, news, (a, b) => {
         const isSame = a.incarnation === b.incarnation && a.state === b.state;
         expect(Number(supersedes(a, b)) + Number(supersedes(b, a))).toBe(isSame ? 0 : 1);
@@ -44,8 +44,8 @@ describe('a membership update', () => {
     );
   });
 
-  it('has a transitive order', () => {
-    fc.assert(
+  it('has a transitive order', async () => {
+    await fc.assert(
       fc.property(news, news, news, (a, b, c) => {
         fc.pre(supersedes(a, b) && supersedes(b, c));
         expect(supersedes(a, c)).toBe(true);
@@ -71,8 +71,8 @@ const suspect = (...suspectedBy: string[]): MemberStatus => ({ incarnation: 1, s
 describe('merging member statuses', () => {
   const [a, b, c, d] = ids as [string, string, string, string];
 
-  it('is commutative', () => {
-    fc.assert(
+  it('is commutative', async () => {
+    await fc.assert(
       fc.property(standing, standing, (x, y) => {
         expect(mergeStatuses(x, y)).toEqual(mergeStatuses(y, x));
       }),
@@ -80,8 +80,8 @@ describe('merging member statuses', () => {
     );
   });
 
-  it('is associative', () => {
-    fc.assert(
+  it('is associative', async () => {
+    await fc.assert(
       fc.property(standing, standing, standing, (x, y, z) => {
         expect(mergeStatuses(mergeStatuses(x, y), z)).toEqual(mergeStatuses(x, mergeStatuses(y, z)));
       }),
@@ -89,8 +89,8 @@ describe('merging member statuses', () => {
     );
   });
 
-  it('is idempotent', () => {
-    fc.assert(
+  it('is idempotent', async () => {
+    await fc.assert(
       fc.property(standing, standing, (x, y) => {
         const both = mergeStatuses(x, y);
         expect(mergeStatuses(x, x)).toEqual({ ...x, suspectedBy: [...x.suspectedBy!] });

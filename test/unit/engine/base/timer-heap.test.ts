@@ -45,13 +45,13 @@ function startTimers(count: number) {
 }
 
 describe('the timers of an engine', () => {
-  it('fire as in a sorted list, whatever is set, moved and cancelled', () => {
+  it('fire as in a sorted list, whatever is set, moved and cancelled', async () => {
     const step = fc.record({
       kind: fc.constantFrom('set', 'set', 'setEarlier', 'cancel', 'fire'),
       name: fc.nat(11),
       after: fc.nat(20),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 100 }), steps => {
         const { heap, fired, timers } = startTimers(12);
         const naive = new NaiveTimers();

@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MAX_SCOPES, ScopeBudget, ScopeLog } from '../../../../lib/engine/broadcast/stream/scope-log.js';
 
-it('finds the zones that each sequence was first added with, in any order', () => {
+it('finds the zones that each sequence was first added with, in any order', async () => {
   const scope = fc.tuple(fc.integer({ min: 1, max: 40 }), fc.nat(8), fc.constantFrom('a', 'b'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(scope), scopes => {
       const log = new ScopeLog(new ScopeBudget());
       const expected = Array(50).fill(undefined);

@@ -61,8 +61,8 @@ describe('a bucket', () => {
     expect(bucket.readyAt(1_000)).toBeGreaterThan(1_000);
   });
 
-  it('holds its rate over any time, but for a burst and an item', () => {
-    fc.assert(
+  it('holds its rate over any time, but for a burst and an item', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 1_500 }), { minLength: 50, maxLength: 200 }), items => {
         const bucket = new TokenBucket(10, 5_000);
         let now = 0;

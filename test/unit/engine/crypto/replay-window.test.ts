@@ -103,14 +103,14 @@ describe('the replay window', () => {
     });
   }
 
-  it('equals a naive model for arbitrary sequences', () => {
+  it('equals a naive model for arbitrary sequences', async () => {
     const near = fc.integer({ min: 0, max: 6000 });
     const counter = fc.oneof(
       near,
       near.map(distance => TOP - distance),
       near.map(distance => 2 ** 31 - 3000 + distance),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(counter, { maxLength: 300 }), counters => {
         expect(disagreement(counters)).toBeUndefined();
       }),

@@ -195,10 +195,10 @@ describe('nonces', () => {
 });
 
 describe('the data header', () => {
-  it('comes back from its mask, for any values', () => {
+  it('comes back from its mask, for any values', async () => {
     const key = bytesOf(5, 16);
     const uint32 = fc.nat(0xffff_ffff);
-    fc.assert(
+    await fc.assert(
       fc.property(uint32, uint32, fc.uint8Array({ minLength: 16, maxLength: 16 }), (index, counter, tag) => {
         const datagram = new Uint8Array(24);
         datagram.set(tag, 8);

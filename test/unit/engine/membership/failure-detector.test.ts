@@ -56,7 +56,7 @@ describe('the verdict on a silent member', () => {
     expect(judge({ asked, acks: acks, nacks: nacks, hasOthers, isSuspected })).toBe(verdict);
   });
 
-  it('is never suspect after an ack', () => {
+  it('is never suspect after an ack', async () => {
     const testimonies = fc.record({
       asked: fc.nat(6),
       acks: fc.integer({ min: 1, max: 6 }),
@@ -64,7 +64,7 @@ describe('the verdict on a silent member', () => {
       hasOthers: fc.boolean(),
       isSuspected: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(testimonies, testimony => {
         expect(judge(testimony)).toBe('unreachable');
       }),
@@ -86,8 +86,8 @@ describe('the tries needed for a verdict', () => {
     expect(triesForVerdict(answerRate)).toBe(tries);
   });
 
-  it('are the fewest that meet the false positive target', () => {
-    fc.assert(
+  it('are the fewest that meet the false positive target', async () => {
+    await fc.assert(
       fc.property(fc.double({ min: 0.4, max: 0.95, noNaN: true }), rate => {
         const tries = triesForVerdict(rate);
         expect((1 - rate) ** tries).toBeLessThanOrEqual(CHANCE_OF_SILENCE * (1 + 1e-9));

@@ -63,8 +63,8 @@ beforeEach(() => {
 });
 
 describe('merging', () => {
-  it('gives the same whatever the order', () => {
-    fc.assert(
+  it('gives the same whatever the order', async () => {
+    await fc.assert(
       fc.property(
         anyRecords.chain(records =>
           fc.tuple(fc.constant(records), fc.shuffledSubarray(records, { minLength: records.length })),
@@ -78,8 +78,8 @@ describe('merging', () => {
     );
   });
 
-  it('gives the same however the records are gathered on the way', () => {
-    fc.assert(
+  it('gives the same however the records are gathered on the way', async () => {
+    await fc.assert(
       fc.property(anyRecords, anyRecords, anyRecords, (a, b, c) => {
         const viaOthers = (records: MemberRecord[]) =>
           [0, 1, 2, 3, 4, 5].flatMap(number => tableOf(records).get(idOf(number)) ?? []);
@@ -91,8 +91,8 @@ describe('merging', () => {
     );
   });
 
-  it('changes nothing the second time', () => {
-    fc.assert(
+  it('changes nothing the second time', async () => {
+    await fc.assert(
       fc.property(anyRecords, records => {
         const once = tableOf(records);
         const twice = tableOf(records, records);
@@ -153,8 +153,8 @@ describe('merging', () => {
 });
 
 describe('the live members', () => {
-  it('are sorted by id and exclude tombstones', () => {
-    fc.assert(
+  it('are sorted by id and exclude tombstones', async () => {
+    await fc.assert(
       fc.property(anyRecords, records => {
         const { live } = tableOf(records);
         expect(live.map(member => member.id)).toEqual(live.map(member => member.id).toSorted());
@@ -169,8 +169,8 @@ describe('the live members', () => {
     expect([1, 2, 3, 6, 7].map(number => table.positionAfter(idOf(number)))).toEqual([0, 1, 1, 3, 3]);
   });
 
-  it('have a digest that is that of their ids and incarnations', () => {
-    fc.assert(
+  it('have a digest that is that of their ids and incarnations', async () => {
+    await fc.assert(
       fc.property(anyRecords, records => {
         const merged = tableOf(records);
         const digest = merged.live.reduce((sum, member) => (sum ^ recordHash(member.id, member.incarnation)) >>> 0, 0);

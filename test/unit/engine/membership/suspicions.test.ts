@@ -43,8 +43,8 @@ describe('the suspicion timeout, with two confirmations wanted,', () => {
     expect(suspicionMs(confirmations, possible, LEAST, MOST)).toBeCloseTo(ms, 6);
   });
 
-  it('never grows with the confirmations, and never leaves its limits', () => {
-    fc.assert(
+  it('never grows with the confirmations, and never leaves its limits', async () => {
+    await fc.assert(
       fc.property(fc.nat(5), fc.integer({ min: -1, max: 1_000 }), fc.nat(60_000), fc.nat(60_000), (n, others, a, b) => {
         const [least, most] = [Math.min(a, b), Math.max(a, b)];
         const ms = suspicionMs(n, others, least, most);

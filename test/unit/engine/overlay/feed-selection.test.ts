@@ -127,9 +127,9 @@ describe('the predecessor on the ring', () => {
     expect([1, 3, 5, 7].map(predecessorOf)).toEqual([6, 2, 4, 6].map(idOf));
   });
 
-  it('agrees with a search through all', () => {
+  it('agrees with a search through all', async () => {
     const numbers = fc.uniqueArray(fc.nat(1_000), { minLength: 1, maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, fc.nat(1_000), (others, self) => {
         const candidates = others
           .filter(number => number !== self)

@@ -40,8 +40,8 @@ function choose(cluster, strategy = 'hub-and-spoke') {
 
 const SIZES = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 2, maxLength: 5 });
 
-it('gives every origin exactly one bridge between any two of up to five zones', () => {
-  fc.assert(
+it('gives every origin exactly one bridge between any two of up to five zones', async () => {
+  await fc.assert(
     fc.property(SIZES, sizes => {
       const carried = new Map<string, number>();
       for (const { self, isBridged, bridges, feeds } of choose(clusterOf(sizes))) {

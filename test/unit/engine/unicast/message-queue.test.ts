@@ -29,7 +29,7 @@ function pipe(chunkBytes = 1_200) {
   return { queue, parser, received, push, step, flush };
 }
 
-it('delivers each message that was not withdrawn once, intact, and in the order of its lane', () => {
+it('delivers each message that was not withdrawn once, intact, and in the order of its lane', async () => {
   const actions = fc.array(fc.tuple(fc.nat(7), fc.nat(3), fc.constantFrom(...SIZES), fc.nat(40)), { size: 'medium' });
   const chunkBytes = fc.integer({ min: 500, max: 5_000 });
   const property = fc.property(actions, chunkBytes, (steps, chunk) => {
@@ -48,7 +48,7 @@ it('delivers each message that was not withdrawn once, intact, and in the order 
     expect(byLane(received)).toEqual(byLane(written).map(({ id, length }) => ({ id, length, isIntact: true })));
     expect(queue.bytes).toBe(0);
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
 it('lets a smaller message of another lane overtake', () => {

@@ -12,7 +12,7 @@ function streams(maxBody = MAX_BODY) {
   return { sender: new SendStream(1), receiver: new ReceiveStream(parser), received };
 }
 
-it('delivers each message once and in order, however chunks and acks are cut, lost, repeated or reordered', () => {
+it('delivers each message once and in order, however chunks and acks are cut, lost, repeated or reordered', async () => {
   const message = fc.tuple(
     fc.integer({ min: 1, max: 254 }),
     fc.integer({ min: 0, max: 2 ** 48 - 1 }),
@@ -41,7 +41,7 @@ it('delivers each message once and in order, however chunks and acks are cut, lo
     expect(received).toEqual(messages.map(([kind, id, body]) => [kind, id, body.length > MAX_BODY ? undefined : body]));
     expect(sender.queuedBytes).toBe(0);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 it.each([
@@ -143,7 +143,7 @@ describe('after a loss to congestion, a stream', () => {
     expect(sendAll(sender)).toEqual([0]);
   });
 
-  it('delivers everything in order, whichever frames are lost', () => {
+  it('delivers everything in order, whichever frames are lost', async () => {
     const property = fc.property(fc.array(fc.boolean(), { maxLength: 100, size: 'max' }), losses => {
       const { receiver, received } = streams();
       const sender = new SendStream(1, number => sender.slowDown(number));
@@ -159,7 +159,7 @@ describe('after a loss to congestion, a stream', () => {
       }
       expect(received.map(([, id]) => id)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
     });
-    fc.assert(property, { seed: 1, numRuns: 50 });
+    await fc.assert(property, { seed: 1, numRuns: 50 });
   });
 });
 

@@ -47,9 +47,9 @@ describe('a batch', () => {
     expect(segmentOf(batch(hops, sequence, list))).toBeUndefined();
   });
 
-  it('is malformed, or splits into valid segments, whichever byte is changed', () => {
+  it('is malformed, or splits into valid segments, whichever byte is changed', async () => {
     const valid = batch(1, 200, payloads(20, 5), ['a']);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 2, max: valid.length - 1 }), fc.nat(255), (at, byte) => {
         const frame = valid.with(at, byte);
         const span = segmentOf(frame)?.span;

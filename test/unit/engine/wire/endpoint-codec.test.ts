@@ -29,8 +29,8 @@ describe('an endpoint on the wire', () => {
     },
   );
 
-  it('round-trips for any IPv4 address and port', () => {
-    fc.assert(
+  it('round-trips for any IPv4 address and port', async () => {
+    await fc.assert(
       fc.property(
         fc.tuple(fc.integer({ min: 1, max: 223 }), fc.nat(255), fc.nat(255), fc.nat(255)),
         fc.integer({ min: 1, max: 65_535 }),
@@ -43,9 +43,9 @@ describe('an endpoint on the wire', () => {
     );
   });
 
-  it('is written as text and read again as the same bytes, whatever the IPv6 address', () => {
+  it('is written as text and read again as the same bytes, whatever the IPv6 address', async () => {
     const sparse = fc.array(fc.oneof(fc.constant(0), fc.nat(0xffff)), { minLength: 8, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(sparse, groups => {
         const bytes = new Uint8Array(18);
         groups.forEach((group, i) => bytes.set([group >> 8, group & 255], 2 * i));

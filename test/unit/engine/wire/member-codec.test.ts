@@ -56,7 +56,7 @@ describe('a member record', () => {
     expect(decode(write(SUSPECT))).toEqual([ID, 1_700_000_000_000, 1, IPV4, 'eu-west-1', ...suspectedBy]);
   });
 
-  it('is read as it was written, whatever is in it', () => {
+  it('is read as it was written, whatever is in it', async () => {
     const id = fc.uint8Array({ minLength: 16, maxLength: 16 }).map(bytes => Buffer.from(bytes).toString('hex'));
     const said = {
       id,
@@ -72,7 +72,7 @@ describe('a member record', () => {
         suspectedBy: fc.array(id, { minLength: 1, maxLength: MAX_SUSPECTERS }),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(records, record => {
         const bytes = write(record);
         expect(read(bytes)).toEqual(record);

@@ -90,8 +90,8 @@ describe('reading what the library wrote', () => {
 });
 
 describe('skip()', () => {
-  it('lands exactly at the end of any value', () => {
-    fc.assert(
+  it('lands exactly at the end of any value', async () => {
+    await fc.assert(
       fc.property(anyValue, value => {
         const bytes = encodeBig(value);
         const reader = read(Uint8Array.of(...bytes, 0x2a));
@@ -206,8 +206,8 @@ describe('reading invalid input', () => {
     expect(reader.failed).toBe(false);
   });
 
-  it('never throws and never reads beyond the end, whatever the bytes', () => {
-    fc.assert(
+  it('never throws and never reads beyond the end, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 60 }),
         fc.array(fc.constantFrom(...Object.keys(readers)), { maxLength: 20 }),

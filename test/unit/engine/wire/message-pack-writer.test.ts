@@ -37,8 +37,8 @@ const frames = fc.array(
 );
 
 describe('what the writer writes', () => {
-  it('is read by the library as it was meant', () => {
-    fc.assert(
+  it('is read by the library as it was meant', async () => {
+    await fc.assert(
       fc.property(frames, values => {
         const writer = new MessagePackWriter(65_536);
         writer.array(values.length);
@@ -49,8 +49,8 @@ describe('what the writer writes', () => {
     );
   });
 
-  it('is read by our reader as it was meant', () => {
-    fc.assert(
+  it('is read by our reader as it was meant', async () => {
+    await fc.assert(
       fc.property(frames, values => {
         const writer = new MessagePackWriter(65_536);
         writer.array(values.length);
@@ -72,8 +72,8 @@ describe('what the writer writes', () => {
     expect([...decodeMulti(writer.take())]).toEqual([Array.from({ length }, () => null)]);
   });
 
-  it('takes as many bytes for an integer as uintSize() says', () => {
-    fc.assert(
+  it('takes as many bytes for an integer as uintSize() says', async () => {
+    await fc.assert(
       fc.property(uints, value => {
         const writer = new MessagePackWriter(16);
         writer.uint(value);

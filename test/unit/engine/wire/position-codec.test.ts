@@ -27,8 +27,8 @@ const records = fc.integer({ min: 1, max: 2 ** 52 }).chain(highest =>
   }),
 );
 
-it('reads what was written, in at most 74 bytes, and refuses every truncation', () => {
-  fc.assert(
+it('reads what was written, in at most 74 bytes, and refuses every truncation', async () => {
+  await fc.assert(
     fc.property(records, fc.nat(), (record, cut) => {
       const writer = new MessagePackWriter(128);
       writer.value(positionElements(record));

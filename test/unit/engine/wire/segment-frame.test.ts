@@ -80,7 +80,7 @@ describe('a segment frame', () => {
     expect(read(frame)?.hops).toBe(MAX_HOPS);
   });
 
-  it('is read as it was written, and is never longer than its overhead says', () => {
+  it('is read as it was written, and is never longer than its overhead says', async () => {
     const segments = fc
       .record({
         hops: fc.nat(MAX_HOPS),
@@ -94,7 +94,7 @@ describe('a segment frame', () => {
         }),
       })
       .map(segmentOf);
-    fc.assert(
+    await fc.assert(
       fc.property(segments, segment => {
         const frame = write(segment);
         expect(read(frame)).toEqual(segment);

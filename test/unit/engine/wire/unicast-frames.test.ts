@@ -36,22 +36,22 @@ describe.each([
     return writer.take();
   };
 
-  it('is read as written, and refused when truncated', () => {
+  it('is read as written, and refused when truncated', async () => {
     const property = fc.property(frames, fc.nat(), (frame, cut) => {
       const bytes = serialize(frame);
       expect(parse(bytes)).toMatchObject(frame);
       expect(parse(bytes.subarray(0, cut % bytes.length))).toBeUndefined();
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 
-  it('with arbitrary elements is refused or valid', () => {
+  it('with arbitrary elements is refused or valid', async () => {
     const element = fc.oneof(fc.maxSafeNat(), fc.uint8Array(), fc.array(fc.maxSafeNat()), fc.jsonValue());
-    const property = fc.property(fc.maxSafeNat(), fc.maxSafeNat(), element, element, (...elements) => {
+    const property = fc.property(fc.tuple(fc.maxSafeNat(), fc.maxSafeNat(), element, element), elements => {
       const frame = parse(encode([0, ...elements]));
       expect(frame === undefined).toBe(reader.failed);
       expect(frame && parse(serialize(frame))).toEqual(frame);
     });
-    fc.assert(property, { seed: 1, numRuns: 1_000 });
+    await fc.assert(property, { seed: 1, numRuns: 1_000 });
   });
 });

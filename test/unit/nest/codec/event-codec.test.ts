@@ -60,9 +60,9 @@ describe('event payload', () => {
     expect(decode(writeEvent(pattern, null, metadata))).toEqual([pattern, null, metadata]);
   });
 
-  it('is written so that the decoder of @msgpack/msgpack reads all that MessagePack itself has types for', () => {
+  it('is written so that the decoder of @msgpack/msgpack reads all that MessagePack itself has types for', async () => {
     const value = fc.anything({ withDate: true, withBigInt: false, withNullPrototype: true, maxDepth: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(value, data => {
         const payload = attempt(() => writeEvent(pattern, { data }));
         const expected = payload && attempt(() => encode([pattern, { data }], { ignoreUndefined: true }));
@@ -118,8 +118,8 @@ describe('event payload', () => {
 });
 
 describe('event data round trip', () => {
-  it('keeps all data JSON can hold', () => {
-    fc.assert(
+  it('keeps all data JSON can hold', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ noUnicodeString: false }).filter(isWithoutProto), value => {
         // JSON has a negative zero, MessagePack integers have not.
         const json = JSON.stringify(value);
@@ -131,15 +131,15 @@ describe('event data round trip', () => {
     );
   });
 
-  it('keeps every number', () => {
-    fc.assert(
+  it('keeps every number', async () => {
+    await fc.assert(
       fc.property(fc.double(), number => void expect(roundTrip([number])).toEqual([number === 0 ? 0 : number])),
     );
-    fc.assert(fc.property(fc.maxSafeInteger(), number => void expect(roundTrip(number)).toBe(number)));
+    await fc.assert(fc.property(fc.maxSafeInteger(), number => void expect(roundTrip(number)).toBe(number)));
   });
 
-  it('keeps every well-formed string', () => {
-    fc.assert(
+  it('keeps every well-formed string', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 400 }), text => void expect(roundTrip(text)).toBe(text)),
     );
   });
@@ -149,21 +149,21 @@ describe('event data round trip', () => {
     expect(roundTrip(text)).toBe(text);
   });
 
-  it('keeps bigints of any size', () => {
-    fc.assert(fc.property(fc.bigInt(), value => void expect(roundTrip(value)).toBe(value)));
+  it('keeps bigints of any size', async () => {
+    await fc.assert(fc.property(fc.bigInt(), value => void expect(roundTrip(value)).toBe(value)));
     for (const edge of [0n, -1n, 127n, 128n, -128n, -129n, 2n ** 63n, -(2n ** 63n), 2n ** 64n, -(2n ** 4096n)]) {
       expect(roundTrip({ edge })).toEqual({ edge });
     }
   });
 
-  it('keeps dates of any year', () => {
-    fc.assert(
+  it('keeps dates of any year', async () => {
+    await fc.assert(
       fc.property(fc.date({ noInvalidDate: true }), date => void expect(roundTrip({ date })).toEqual({ date })),
     );
   });
 
-  it('keeps a Buffer a Buffer and a Uint8Array a Uint8Array', () => {
-    fc.assert(
+  it('keeps a Buffer a Buffer and a Uint8Array a Uint8Array', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), bytes => {
         const read = roundTrip({ bytes, buffer: Buffer.from(bytes) }) as { bytes: Uint8Array; buffer: Buffer };
         expect(Object.getPrototypeOf(read.bytes)).toBe(Uint8Array.prototype);
@@ -364,8 +364,8 @@ describe('reading hostile bytes', () => {
     expect(() => new EventReader(map).value()).toThrow('nested too deep');
   });
 
-  it('throws nothing but errors of range, whatever the bytes', () => {
-    fc.assert(
+  it('throws nothing but errors of range, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         const error = thrownBy(() => new EventReader(bytes).value());
         expect(error ?? new RangeError()).toBeInstanceOf(RangeError);
@@ -374,9 +374,9 @@ describe('reading hostile bytes', () => {
     );
   });
 
-  it('agrees with the decoder of @msgpack/msgpack on what both accept', () => {
+  it('agrees with the decoder of @msgpack/msgpack on what both accept', async () => {
     const reference = new Decoder();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.anything({ withTypedArray: false, withDate: false, withNullPrototype: false }), value => {
         const bytes = attempt(() => encode(value));
         const expected = bytes && attempt(() => ({ value: reference.decode(bytes) }));

@@ -77,12 +77,12 @@ describe.each([
 });
 
 describe('an event', () => {
-  it('keeps lone surrogates', () => {
+  it('keeps lone surrogates', async () => {
     const texts = fc.string({
       unit: fc.constantFrom('a', 'é', '\ud83d', '\ude00', '\ufffd', '\ud7ff'),
       size: 'medium',
     });
-    fc.assert(fc.property(texts, text => void expect(roundTrip({ [text]: text })).toEqual({ [text]: text })));
+    await fc.assert(fc.property(texts, text => void expect(roundTrip({ [text]: text })).toEqual({ [text]: text })));
   });
 
   it('keeps the values and order of keys next to integer keys', () => {
@@ -114,8 +114,8 @@ describe('an event', () => {
 });
 
 describe('the size limit', () => {
-  it('is exact', () => {
-    fc.assert(
+  it('is exact', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.oneof(fc.string({ unit: 'binary' }), fc.double(), fc.uint8Array())), values => {
         for (const data of [values, new Set([new Map([[1, new Set(values)]])])]) {
           const { length } = writeEvent('p', data);

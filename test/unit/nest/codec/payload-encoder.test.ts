@@ -171,13 +171,13 @@ describe('in JSON mode', () => {
     expect(decodeEvent(encoder.encodeError(data, MAX_BYTES)).data).toStrictEqual(viaJson(data));
   });
 
-  it('any value arrives as after JSON, unless its encoding passes the limit', () => {
+  it('any value arrives as after JSON, unless its encoding passes the limit', async () => {
     const { encoder } = setUp('json');
     const flags = { withBoxedValues: true, withDate: true, withMap: true, withNullPrototype: true };
     const anything = fc.anything({ ...flags, withSparseArray: true, withTypedArray: true, withUnicodeString: true });
     const buffer = fc.uint8Array().map(bytes => Buffer.from(bytes));
     const values = fc.tuple(anything, buffer).filter(value => !JSON.stringify(value).includes('__proto__'));
-    fc.assert(
+    await fc.assert(
       fc.property(values, value => {
         const expected = setUp().encoder.encodeReply('p', viaJson(value), Infinity).slice();
         expect(encoder.encodeReply('p', value, expected.length)).toEqual(expected);

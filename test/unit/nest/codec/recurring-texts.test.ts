@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { RecurringTexts } from '../../../../lib/nest/codec/recurring-texts.js';
 
 describe('texts that come again', () => {
-  it('are the texts that were written, whatever came before', () => {
+  it('are the texts that were written, whatever came before', async () => {
     const texts = new RecurringTexts();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.string({ maxLength: 40 })), words => {
         for (const word of [...words, ...words]) {
           const bytes = Buffer.from(`<${word}>`);

@@ -22,8 +22,8 @@ function sizeBefore(failed, stays) {
   return Math.min(sizeAt(failed.endedAt), sizeAt(failed.joinedAt < steadyAt ? steadyAt : 0));
 }
 
-it('counts as a walk over all stays would', () => {
-  fc.assert(
+it('counts as a walk over all stays would', async () => {
+  await fc.assert(
     fc.property(fc.array(STAY, { maxLength: 40, size: 'max' }), fc.array(STAY), (stays, forgotten) => {
       const counts = new ReplicaCounts();
       for (const stay of [...forgotten, ...stays]) counts.add(stay);

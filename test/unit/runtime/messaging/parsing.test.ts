@@ -22,7 +22,7 @@ const NAME = { service: 'users', host: 'users-0' };
 const OWNER = 'ab'.repeat(16);
 const name = fc.string({ unit: 'grapheme', minLength: 1 });
 
-it('reads names and profiles as written', () => {
+it('reads names and profiles as written', async () => {
   const property = fc.property(
     name,
     name,
@@ -43,7 +43,7 @@ it('reads names and profiles as written', () => {
       ]);
     },
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 it('splits many profiles into messages that every node accepts, and shares their catalogs', () => {
@@ -71,7 +71,7 @@ it('splits many profiles into messages that every node accepts, and shares their
   expect(Math.max(...lists.map(({ length }) => length))).toBeLessThanOrEqual(UNICAST_KEPT_BYTES);
 });
 
-it('never throws on malformed bodies', () => {
+it('never throws on malformed bodies', async () => {
   const field = fc.oneof(fc.jsonValue(), fc.array(fc.string()), fc.constantFrom({}, OWNER, 1, -1, 2 ** 48));
   const catalog = fc.oneof(fc.record({ names: field, patterns: field }), fc.constant({ names: [], patterns: [''] }));
   const member = fc.oneof(field, fc.tuple(fc.constant(OWNER), field, fc.constant({})), fc.tuple(field, field, field));
@@ -83,7 +83,7 @@ it('never throws on malformed bodies', () => {
     const records = decoder.decode(Buffer.from(lines.map(line => `${JSON.stringify(line)}\n`).join(''))) ?? [];
     expect(() => [...encodeReferences(records), records[0]?.catalog.serves(handlerName('', 'a'))]).not.toThrow();
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 it.each([
@@ -99,7 +99,7 @@ it.each([
 
 const sourceOf = pattern => pattern.replaceAll('.', '\\.').replaceAll('*', '[^.]+').replace(/>$/, '.+');
 
-it('finds the patterns that match a name, in the order in which they were added', () => {
+it('finds the patterns that match a name, in the order in which they were added', async () => {
   const dotted = fc
     .array(fc.constantFrom('a', 'b', '*', '>', ''), { minLength: 1, maxLength: 4 })
     .map(t => t.join('.'));
@@ -107,7 +107,7 @@ it('finds the patterns that match a name, in the order in which they were added'
     const expected = patterns.filter(pattern => new RegExp(`^${sourceOf(pattern)}$`).test(sent));
     expect(PatternIndex.of(patterns, String).find(sent)).toEqual(expected);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it.each(['role=api,q=a=b', ' role = "api", q=a=b,', '{"role":"api","q":"a=b"}'])('reads GWYH_TAGS=%s', GWYH_TAGS => {

@@ -14,8 +14,8 @@ it.each([
   expect(withSlack(10_001, 10_001 - delay)).toBe(firesAt);
 });
 
-it('a timer is never early, nor late by more than an eighth of its delay or 32 ms', () => {
-  fc.assert(
+it('a timer is never early, nor late by more than an eighth of its delay or 32 ms', async () => {
+  await fc.assert(
     fc.property(
       fc.double({ min: 0, max: 1e9, noNaN: true }),
       fc.double({ min: 0, max: 1e6, noNaN: true }),

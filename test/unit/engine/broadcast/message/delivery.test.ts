@@ -77,9 +77,9 @@ describe('messages that come in datagrams with others', () => {
   it.each([
     ['are whole', false],
     ['are whole, also for those whom they are passed on to', true],
-  ])('%s, whatever their order, and can be repeated', (_, isForwarded) => {
+  ])('%s, whatever their order, and can be repeated', async (_, isForwarded) => {
     let passedOn = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(traffic, ({ lengths, swaps, framesPerDatagram }) => {
         const lab = new BroadcastLab();
         const from = lab.link(1);

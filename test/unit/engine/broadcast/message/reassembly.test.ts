@@ -48,7 +48,7 @@ const addMessage = (i: number) => reassembly.add(stream, segment(1 + 10 * i, 0, 
 const refused = () => counters.drops.message_refused;
 
 describe('reassembly', () => {
-  it('gives the message with its last segment, in whatever order they come', () => {
+  it('gives the message with its last segment, in whatever order they come', async () => {
     const messages = fc
       .uint8Array({ minLength: 2, maxLength: 500 })
       .chain(bytes =>
@@ -67,7 +67,7 @@ describe('reassembly', () => {
           parts: fc.shuffledSubarray(parts, { minLength: parts.length, maxLength: parts.length }),
         }),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(messages, ({ bytes, parts }) => {
         const last = parts.length - 1;
         parts.forEach((part, i) => {

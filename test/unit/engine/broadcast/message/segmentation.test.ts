@@ -32,10 +32,10 @@ function payloadIn(frame: Uint8Array): Uint8Array {
 }
 
 describe('cutting a message', () => {
-  it('gives segments that each fit a frame, are numbered without holes, and make up the message', () => {
+  it('gives segments that each fit a frame, are numbered without holes, and make up the message', async () => {
     const cutter = segmentation();
     let before = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20_000 }), message => {
         const frames = framesOf(cutter, message);
         const segments = frames.map(frame => ({ ...segmentOf(frame)! }));

@@ -86,8 +86,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 );
 
 describe('a window', () => {
-  it('agrees with the naive one at every step', () => {
-    fc.assert(
+  it('agrees with the naive one at every step', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(1, 2, 500, 5_000, 2 ** 31, 2 ** 40), steps, (expectedFrom, run) => {
         let now = 0;
         const window = new DedupeWindow(expectedFrom, now);

@@ -26,9 +26,9 @@ describe('the table of origins', () => {
     expect(table.find(idBytes(0, 0))).toBeUndefined();
   });
 
-  it('agrees with a map of whole ids, whatever is added and removed', () => {
+  it('agrees with a map of whole ids, whatever is added and removed', async () => {
     const step = fc.record({ prefix: fc.nat(2), rest: fc.nat(4), isAdded: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const table = new OriginTable();
         const model = new Map<string, OriginStream>();
