@@ -102,19 +102,14 @@ it("answers any sequence of requests as the throttler's own storage does", async
     blockDuration: fc.constantFrom(undefined, 0, 250, 5_000),
   });
   let caller = 0;
-  const property = fc.asyncProperty(
-    throttler,
-    throttler,
-    fc.array(fc.nat(6), { size: 'medium' }),
-    async (a, b, gaps) => {
-      const throttlers = [a, { ...b, name: 'b' }];
-      const ip = `caller ${caller++}`;
-      for (const gap of gaps) {
-        replicas.network.advance(gap ** 2 * 50);
-        expect(await request(replicas.storages[0], throttlers, ip)).toEqual(await request(own, throttlers, ip));
-      }
-    },
-  );
+  const property = fc.property(throttler, throttler, fc.array(fc.nat(6), { size: 'medium' }), async (a, b, gaps) => {
+    const throttlers = [a, { ...b, name: 'b' }];
+    const ip = `caller ${caller++}`;
+    for (const gap of gaps) {
+      replicas.network.advance(gap ** 2 * 50);
+      expect(await request(replicas.storages[0], throttlers, ip)).toEqual(await request(own, throttlers, ip));
+    }
+  });
   await fc.assert(property, { numRuns: 50 });
 });
 

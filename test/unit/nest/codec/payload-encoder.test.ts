@@ -176,7 +176,10 @@ describe('in JSON mode', () => {
     const flags = { withBoxedValues: true, withDate: true, withMap: true, withNullPrototype: true };
     const anything = fc.anything({ ...flags, withSparseArray: true, withTypedArray: true, withUnicodeString: true });
     const buffer = fc.uint8Array().map(bytes => Buffer.from(bytes));
-    const values = fc.tuple(anything, buffer).filter(value => !JSON.stringify(value).includes('__proto__'));
+    // JSON refuses the elements of a BigInt64Array.
+    const values = fc
+      .tuple(anything, buffer)
+      .filter(value => !/__proto__|Big(Int|Uint)64Array/.test(fc.stringify(value)));
     await fc.assert(
       fc.property(values, value => {
         const expected = setUp().encoder.encodeReply('p', viaJson(value), Infinity).slice();
