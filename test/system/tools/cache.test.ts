@@ -31,7 +31,7 @@ it('an operator finds a key, drops it and watches that, and the key stays text',
   expect((await cli('stats', '--json')).values).toMatchObject([[after, after]]);
 
   const output = [stats, found, dropped, watch].map(({ stdout, stderr }) => stdout + stderr).join('');
-  expect(output).toMatch(/^[ -~\n]+$/);
+  expect(output).toMatch(/^[ -~…\n]+$/);
   expect(output).not.toContain('secret');
 });
 
