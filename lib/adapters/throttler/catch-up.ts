@@ -82,7 +82,10 @@ export class CatchUp {
     const { node } = this;
     const likely = node.members().filter(({ service }) => service === undefined || service === node.instance.service);
     yield* likely.filter(({ id }) => id === first);
-    yield* likely.slice(0, GUESSES);
+    // A member that has answered comes before one that may have just been killed.
+    yield* likely
+      .toSorted((a, b) => (a.roundTripMs ?? FIRST_PAGE_MS) - (b.roundTripMs ?? FIRST_PAGE_MS))
+      .slice(0, GUESSES);
     yield* await node.findMembers(this.name, { namespace: NAMESPACE, includeSelf: false });
   }
 

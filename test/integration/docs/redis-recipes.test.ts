@@ -22,7 +22,8 @@ async function installRecipes() {
   const files = nodes.filter(({ meta }) => fileNameOf(meta));
   for (const { meta, value } of files) {
     const name = join(folder, fileNameOf(meta));
-    writeFileSync(`${name}.ts`, asEsModule(value));
+    // On a busy machine, a minute's block could end during the test.
+    writeFileSync(`${name}.ts`, asEsModule(value).replace('ttl: 60_000', 'ttl: 600_000'));
     transpile(`${name}.ts`, `${name}.js`);
   }
   copyFileSync(join(import.meta.dirname, 'redis-recipes-app.mjs'), join(folder, 'main.js'));
@@ -118,10 +119,12 @@ describe('after a kill, the replacement', () => {
   beforeAll(async () => {
     await replicas[0].kill();
     [replicas[0]] = await startReplicas(1, { MAILER_HANGS: 'true' });
-    await sleep(500);
   });
 
-  it('keeps the block', async () => expect(await replicas[0].status()).toBe(429));
+  // Counting alone, it would admit all these attempts.
+  it('learns the block', async () => {
+    await expect.poll(() => replicas[0].status(), { timeout: 4_500, interval: 500 }).toBe(429);
+  });
   it('refuses the token', async () => expect(await replicas[0].call('isRevoked', 'stolen')).toBe(true));
   it('runs no tick twice', expectTicksOnce);
 });

@@ -49,12 +49,13 @@ describe('a replica that joins', () => {
     expect(replicas.complaints).toEqual([]);
   });
 
-  it.each(ALL)('learns the counts although replica %d has just been killed', async killed => {
+  it.each(ALL)('learns the counts at once, although replica %d has just been killed', async killed => {
     const replicas = await ThrottledReplicas.start(3);
     await replicas.admitted(6, ALL);
     replicas.instances[killed].crash();
     await replicas.launch();
-    await replicas.pass(5_000);
+    await replicas.network.until(replicas.nodes[3].ready());
+    await replicas.network.run(50);
     expect(await hitsAt(replicas, [3])).toEqual([6]);
   });
 
