@@ -64,13 +64,20 @@ it.each([
 it.each([
   ["a write method's own loads", Writer, 'write', (_invalidations, method) => method()],
   ['transactions', Writer, 'transaction', work => work()],
-  ["a transaction's own loads", Transaction, 'covers', () => false],
   ['the check at the commit', EntryStore, 'isStillValid', () => true],
   ['inherited tags', Dependencies, 'add', () => undefined],
   ['the check for writers that join a load', SharedLoads, 'share', outcome => outcome],
 ])('an application gets wrong rows without %s', async (_name, owner, method, replacement) => {
   vi.spyOn(owner.prototype, method).mockImplementation(replacement);
   expect((await runTransactionsWorkload(1)).faults).not.toEqual([]);
+});
+
+// With rechecks, a short transaction would not hit what was loaded since its invalidation anyway.
+it("an application without rechecks gets wrong rows without a transaction's own loads", async () => {
+  const run = async () => (await runTransactionsWorkload(1, { commitLagMs: 0 })).faults;
+  expect(await run()).toEqual([]);
+  vi.spyOn(Transaction.prototype, 'covers').mockReturnValue(false);
+  expect(await run()).not.toEqual([]);
 });
 
 it.each([
