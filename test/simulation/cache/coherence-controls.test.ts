@@ -74,10 +74,10 @@ it.each([
 
 // With rechecks, a short transaction would not hit what was loaded since its invalidation anyway.
 it("an application without rechecks gets wrong rows without a transaction's own loads", async () => {
-  const run = async () => (await runTransactionsWorkload(1, { commitLagMs: 0 })).faults;
-  expect(await run()).toEqual([]);
+  const options = { commitLagMs: 0 };
+  expect((await runTransactionsWorkload(1, options)).faults).toEqual([]);
   vi.spyOn(Transaction.prototype, 'covers').mockReturnValue(false);
-  expect(await run()).not.toEqual([]);
+  expect((await runTransactionsWorkload(1, options)).faults).not.toEqual([]);
 });
 
 it.each([
