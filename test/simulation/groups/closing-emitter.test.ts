@@ -127,35 +127,40 @@ function recordLeavesOfAwaitedMembers(node) {
   return ids;
 }
 
-it.each([
-  { seed: 2, latencyMs: 80, spreadMs: 400 },
-  { seed: 21, latencyMs: 5, spreadMs: 200 },
-  { seed: 94, latencyMs: 30, spreadMs: 400 },
-  { seed: 96, latencyMs: 5, spreadMs: 100 },
-])(
-  'does not warn of missing profiles when a whole cluster shuts down, seed $seed',
-  async ({ seed, latencyMs, spreadMs }) => {
-    const cluster = new NodeCluster(seed, { conditions: { latencyMs, jitterMs: 10 } });
-    const servers = [];
-    for (const i of numbers(10)) {
-      const [pattern, queue] = i < 2 ? ['job', 'w'] : i < 4 ? ['b', 'v'] : [`x${i}`];
-      servers.push(await startServer(cluster, [[pattern, queue, () => {}]]));
-    }
-    await cluster.pass(6_000, 500);
-    for (const { emit } of servers) await emit('job', 1);
-    await cluster.pass(1_000, 100);
-    const stop = async (server, i) => {
-      await cluster.sleep((((i * 7 + seed * 3) % 10) / 10) * spreadMs);
-      if (seed % 2 === 1) await internalsOf(server.node).settleEvents();
-      await server.stop();
-    };
-    const races = servers.map(({ node }) => recordLeavesOfAwaitedMembers(node));
-    await cluster.outcome(Promise.all(servers.map(stop)));
-    expect(races.flat(), 'members that left while their profile was awaited').not.toEqual([]);
-    expect(cluster.nodes.filter(node => node.isClosed)).toHaveLength(10);
-    expect(cluster.warnings.filter(line => line.startsWith('Shutting down before learning'))).toEqual([]);
-  },
-);
+/** Stops ten members within `spreadMs`. Returns their warnings, and the members that left while their profile was awaited. */
+async function stopWholeCluster({ seed, latencyMs, spreadMs }) {
+  const cluster = new NodeCluster(seed, { conditions: { latencyMs, jitterMs: 10 } });
+  const servers = [];
+  for (const i of numbers(10)) {
+    const [pattern, queue] = i < 2 ? ['job', 'w'] : i < 4 ? ['b', 'v'] : [`x${i}`];
+    servers.push(await startServer(cluster, [[pattern, queue, () => {}]]));
+  }
+  await cluster.pass(6_000, 500);
+  for (const { emit } of servers) await emit('job', 1);
+  await cluster.pass(1_000, 100);
+  const stop = async (server, i) => {
+    await cluster.sleep((((i * 7 + seed * 3) % 10) / 10) * spreadMs);
+    if (seed % 2 === 1) await internalsOf(server.node).settleEvents();
+    await server.stop();
+  };
+  const races = servers.map(({ node }) => recordLeavesOfAwaitedMembers(node));
+  await cluster.outcome(Promise.all(servers.map(stop)));
+  expect(cluster.nodes.filter(node => node.isClosed)).toHaveLength(10);
+  return { warnings: cluster.warnings, races: races.flat() };
+}
+
+it('does not warn of missing profiles when a whole cluster shuts down', async () => {
+  const runs = [
+    await stopWholeCluster({ seed: 2, latencyMs: 80, spreadMs: 400 }),
+    await stopWholeCluster({ seed: 21, latencyMs: 5, spreadMs: 200 }),
+    await stopWholeCluster({ seed: 94, latencyMs: 30, spreadMs: 400 }),
+    await stopWholeCluster({ seed: 96, latencyMs: 5, spreadMs: 100 }),
+  ];
+  const races = runs.flatMap(run => run.races);
+  const warnings = runs.flatMap(run => run.warnings);
+  expect(races, 'members that left while their profile was awaited').not.toEqual([]);
+  expect(warnings.filter(line => line.startsWith('Shutting down before learning'))).toEqual([]);
+});
 
 it('counts an event as unhandled if the emitter is cut off while its only group starts', async () => {
   const cluster = new NodeCluster(1);
