@@ -74,21 +74,16 @@ describe('a request without a handler', () => {
 });
 
 describe('an event for a service', () => {
-  const WARNING = expect.stringMatching(/"paid" cannot reach service "billing".*@MessagePattern/);
-
-  it.each([false, true])('that has only a request handler draws one warning at once (confirm: %s)', async confirm => {
+  it.each([false, true])('that has only a request handler fails at once (confirm: %s)', async confirm => {
     await join('billing', [answer('paid')]);
-    for (let i = 0; i < 3; i++) shop.client.forService('billing', { confirm }).emit('paid', i);
-    await cluster.pass(100);
-    await join('billing', [answer('paid')]);
-    expect(cluster.warnings).toEqual([WARNING]);
+    const error = await outcomeOf(shop.client.forService('billing', { confirm }).emit('paid', 1));
+    expect(error.message).toMatch(/"paid".*@MessagePattern/);
   });
 
-  it('that starts later draws the warning then, and still reaches a replica that handles it', async () => {
+  it('that starts later with only a request handler still reaches a replica that handles it', async () => {
     const seen = [];
     shop.client.forService('billing').emit('paid', 1);
     await join('billing', [answer('paid')]);
-    expect(cluster.warnings).toEqual([WARNING]);
     await join('billing', [on('paid', {}, data => void seen.push(data))]);
     expect(seen).toEqual([1]);
   });

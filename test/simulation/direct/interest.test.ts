@@ -35,15 +35,15 @@ describe('an event', () => {
     expect(listener.ids()).toEqual([7]);
   });
 
-  it('that nobody handles is counted at its emitter, which warns if it is meant for a request handler', async () => {
+  it('that nobody handles is counted at its emitter, and fails if it is meant for a request handler', async () => {
     const hosts = createSwitch();
     const emitter = await addHost(hosts, { own: null }, { service: 'shop' });
     const other = await addHost(hosts, { 'order.paid': null }, { service: 'orders' });
     internalsOf(other.node).serveReserved('cart.get', () => undefined, { namespace: 'nest' });
     await joinAll(hosts);
-    for (const pattern of ['order.paid', 'own', 'order.payed', 'cart.get', 'cart.get']) await emitter.emit(pattern);
-    expect(emitter.node.metrics().eventsUnhandled).toBe(3);
-    expect(emitter.warnings).toEqual([expect.stringMatching(/"cart.get" reached nobody.*@MessagePattern/)]);
+    for (const pattern of ['order.paid', 'own', 'order.payed']) await emitter.emit(pattern);
+    await expect(emitter.emit('cart.get')).rejects.toThrow(/"cart.get".*@MessagePattern/);
+    expect(emitter.node.metrics().eventsUnhandled).toBe(1);
   });
 
   it('is gossiped while a member without a known interest may want it', async () => {

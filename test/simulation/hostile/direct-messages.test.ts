@@ -57,7 +57,7 @@ class FaultyMember {
     const patterns = () => this.orOdd(this.list(() => this.orOdd(this.pick(['p1', '', '*', '>', '..>.*']))));
     const lane = () => [this.orOdd(this.pick(LANES)), this.orOdd(this.epoch()), patterns(), patterns()];
     const interest = this.orOdd([this.orOdd(this.pick([-1, 0, 1_024])), this.list(() => this.orOdd(lane()))]);
-    const lines = [{ names: [], patterns: [], interest }, [this.id, ++this.profileVersion, {}]];
+    const lines = [{ names: [], patterns: [], interest }, [this.id, ++this.profileVersion, {}, 'faulty', 'host']];
     this.send(to, Kind.profiles, 0, Buffer.from(lines.map(line => `${JSON.stringify(line)}\n`).join('')));
   }
 

@@ -64,7 +64,7 @@ export async function startMesh(seed, size, layout, listeners = size) {
     const log = line => void logs.push(line);
     const logger = { log, warn: log, error: log };
     const options = { logger, zone: zoneOf?.(to), service: `service-${to}`, peers: ['10.0.0.1:6969'] };
-    const { node, endpoint } = cluster.createInstance(options);
+    const { node, endpoint } = cluster.createInstance({ ...options, deliverToSelf: false });
     network.numberOf(endpoint);
     const server = new GwyhServer(node, { logger });
     const handle = ({ from, at }, context) =>
