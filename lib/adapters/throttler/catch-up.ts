@@ -21,6 +21,7 @@ interface Counts {
 /** Fetches all counts from another replica, and streams them to those that ask. */
 export class CatchUp {
   private hasCaughtUp = false;
+  private readonly first = Promise.withResolvers<void>();
   /** Set during a catch-up, and the pause after it. */
   private isBusy = false;
   private next: { from?: NodeId } | undefined;
@@ -41,6 +42,14 @@ export class CatchUp {
     if (!this.isBusy) void this.run();
   }
 
+  /** Resolves after the first catch-up, or after `maxMs`. */
+  async waitForFirst(maxMs: number): Promise<void> {
+    const { clock } = this.node;
+    const cancel = clock.schedule(clock.now() + maxMs, this.first.resolve);
+    await this.first.promise;
+    cancel();
+  }
+
   private async run(): Promise<void> {
     const { clock } = this.node;
     this.isBusy = true;
@@ -50,6 +59,7 @@ export class CatchUp {
       try {
         await this.askReplicas(from);
         this.hasCaughtUp = true;
+        this.first.resolve();
       } catch {
         this.next ??= { from };
       }

@@ -19,7 +19,7 @@ const HITS_PER_UPDATE = 8;
 export class SharedCounts {
   readonly table: CountTable;
   private readonly channel: GwyhChannel;
-  private readonly catchUp: CatchUp;
+  readonly catchUp: CatchUp;
   private readonly offsets = new ClockOffsets();
   private readonly errors: ErrorLog;
   private lastHitId: number;

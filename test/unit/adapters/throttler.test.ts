@@ -123,6 +123,24 @@ it('admits the limit once among the replicas, and a blocked caller causes no tra
   expect(replicas.complaints).toEqual([]);
 });
 
+it('holds up the start until it has the counts, and for a second if it is alone', async () => {
+  vi.stubEnv('VITEST_WORKER_ID', undefined);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const replicas = new ThrottledReplicas();
+  const { network, storages } = replicas;
+  async function timeStart() {
+    const startedAt = network.now();
+    storages.push(new GwyhThrottlerStorage(replicas.create()));
+    await network.until(storages.at(-1).onApplicationBootstrap());
+    return network.now() - startedAt;
+  }
+  expect(await timeStart()).toBeCloseTo(1_000, -2);
+  await timeStart();
+  await replicas.admitted(11, [0, 1]);
+  expect(await timeStart()).toBeLessThan(500);
+  expect(await replicas.hit(2)).toMatchObject({ isBlocked: true });
+});
+
 it('counts each service apart, and the storages of one node together', async () => {
   const replicas = await ThrottledReplicas.start(1);
   const other = await replicas.launch({ service: 'billing' });
