@@ -49,5 +49,5 @@ export { getGwyhToken, gwyhTransport, InjectGwyh } from './nest/module/named-clu
 export type { GwyhTransportOptions } from './nest/options/standalone.js';
 export { GwyhRequestContext } from './nest/context/gwyh.request-context.js';
 export type { GwyhMemberResult, GwyhSendAllOptions, GwyhSendOptions } from './nest/client/request-calls.js';
-export { decodeEvent, encodeEvent } from './nest/codec/event-codec.js';
+export { decodeEvent, decodeEventPattern, encodeEvent } from './nest/codec/event-codec.js';
 export type { EncodeOptions, EventMetadata, GossipEvent } from './nest/codec/event-codec.js';

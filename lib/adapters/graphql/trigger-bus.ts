@@ -1,4 +1,4 @@
-import { decodeEvent, encodeEvent, type GwyhChannel, type GwyhNode } from '../../index.js';
+import { decodeEvent, decodeEventPattern, encodeEvent, type GwyhChannel, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import { compileGlob } from './glob.js';
 
@@ -67,9 +67,12 @@ export class TriggerBus {
   }
 
   private deliver(bytes: Uint8Array): void {
+    const trigger = decodeEventPattern(bytes);
+    const matching = [...this.patterns.values()].filter(({ matches }) => matches!(trigger));
+    // Every instance gets every event, and most have no subscriber for it.
+    if (matching.length === 0 && !this.triggers.has(trigger)) return;
     const event = decodeEvent(bytes);
-    const matching = [...this.patterns.values()].filter(({ matches }) => matches!(event.pattern));
-    for (const subscription of [this.triggers.get(event.pattern), ...matching]) {
+    for (const subscription of [this.triggers.get(trigger), ...matching]) {
       // A listener may add or remove others.
       for (const listener of Array.from(subscription?.listeners ?? []))
         if (subscription!.listeners.has(listener)) void this.call(listener, event);

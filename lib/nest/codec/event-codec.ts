@@ -124,6 +124,15 @@ export function decodeEvent(payload: Uint8Array): GossipEvent {
   return metadata === undefined ? { pattern, data } : { pattern, data, metadata };
 }
 
+/**
+ * The pattern of an event, without the cost of decoding its data. Throws a RangeError if the payload has none.
+ *
+ * @publicApi
+ */
+export function decodeEventPattern(payload: Uint8Array): string {
+  return readPattern(payload, 0, payload.length);
+}
+
 /** Like `readData()` followed by `readMetadata()`, but gives each error its name and message, not enumerable. */
 export function readReplyData(): unknown {
   const errors = (reader.errors = elements > 3 ? ([] as object[]) : undefined);
