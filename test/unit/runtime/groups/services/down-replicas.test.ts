@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { DownReplicas } from '../../../../../lib/runtime/groups/services/down-replicas.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
+import { Catalog } from '../../../../../lib/runtime/routing/directory/profile.js';
 
 /** Returns the replicas that are told of a skipped event, after so many were down. */
 function skipAndReturn(count, peakMemberCount, pattern = 'a') {
@@ -15,7 +16,7 @@ function skipAndReturn(count, peakMemberCount, pattern = 'a') {
     },
     directory: {
       nameOf: () => ({ service: 'shop' }),
-      profileOf: () => ({ catalog: { handling: { plain: { names: ['a'], wildcards: [] } } } }),
+      profileOf: () => ({ catalog: new Catalog([], [], undefined, { plain: { names: ['a'], wildcards: [] } }) }),
     },
   });
   const ids = Array.from({ length: count }, (_, i) => String(i));
