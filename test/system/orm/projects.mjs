@@ -56,7 +56,7 @@ export const PROJECTS = {
     apps: { 'mikro-orm-6': MIKRO_ORM, 'mikro-orm-books': BOOKS },
   },
   'mikro-orm-7': {
-    packages: { ...mikroOrm('7.3.1', '7.1.0'), '@mikro-orm/decorators': '7.3.1' },
+    packages: { ...mikroOrm('7.2.16', '7.1.0'), '@mikro-orm/decorators': '7.2.16' },
     apps: { 'mikro-orm-7': MIKRO_ORM, 'mikro-orm-books': BOOKS },
   },
   prisma: {
