@@ -6,7 +6,7 @@ import { startPair } from '../../support/nodes/cache-cluster.js';
 import { createDeployment, emitEvents, startInstances } from '../../support/nodes/deployment.js';
 import { alwaysGossip } from '../../support/nodes/gossip-only.js';
 
-const ROWS = checkedRows('reference/metrics.md', 'channels');
+const ROWS = checkedRows('internals/architecture.md', 'channels');
 
 function subscribeToAll(listener) {
   const names = ROWS.map(([name]) => code(name));
