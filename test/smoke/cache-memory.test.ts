@@ -62,7 +62,8 @@ it('a full cache takes at most 1.3 times maxBytes, whatever its values are', asy
 it('an empty cache stops growing with further invalidations and misses, whatever maxEntries is', async () => {
   const growth = await run(`
     // Nothing is sent, so that only the caches grow.
-    node.channel = () => ({ broadcast: async () => {}, onBroadcast() {} });
+    const open = node.channel.bind(node);
+    node.channel = (...args) => ({ ...open(...args), broadcast: async () => {} });
     const [cache, store] = [new GwyhCache(node, options), new GwyhKeyvStore(node, options)];
     let count = 0;
     const step = key => Promise.all([cache.invalidate(key), store.delete(key), store.get(key)]);

@@ -58,7 +58,7 @@ afterAll(() => Promise.all(apps.map(app => app.close())));
 const CHECKS = {
   async '.'() {
     client.emit('changed', 'user:42');
-    await expect.poll(() => handled, WAIT).toEqual(['user:42']);
+    await expect.poll(() => handled, WAIT).toEqual(['user:42', 'user:42']);
     expect(await firstValueFrom(client.send('double', 21))).toBe(42);
   },
   async './node'(entry) {

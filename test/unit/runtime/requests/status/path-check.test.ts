@@ -19,7 +19,12 @@ async function check({ failing, error, relayedUntil = 0, narrowFrom = Infinity, 
   }
   const engine = { unicast: { isBypassed: () => network.now() < relayedUntil }, peer: () => ({ datagramSize }) };
   const internals = { serveReserved: (name, handler) => (handlers[name] = handler) };
-  void new StatusService({ request, channel: () => ({ onBroadcast() {} }) }, internals, { network }, () => engine);
+  void new StatusService(
+    { request, on() {}, channel: () => ({ onBroadcast() {} }) },
+    internals,
+    { network },
+    () => engine,
+  );
   let state;
   const payload = Buffer.from(JSON.stringify({ to: 'b', timeoutMs }));
   await network.until(handlers.path({ payload, write: json => (state = JSON.parse(json)), end() {} }));
