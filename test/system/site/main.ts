@@ -29,7 +29,7 @@ const SEARCHES = {
   'memory usage': '/operations/production.html',
   Fargate: '/operations/deployment.html',
   Heroku: '/operations/deployment.html',
-  'rate limiting': '/guides/migrating.html',
+  'rate limits': '/guides/redis.html',
   crash: '/guarantees.html',
   GWYH_REQUEST_OVERLOADED: '/reference/warnings.html',
 };
