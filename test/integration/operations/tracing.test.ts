@@ -4,6 +4,7 @@ import { eventually, startCluster } from './instances.js';
 it('an event and a request form one trace across two processes', async () => {
   const [a, b] = await startCluster([{ TRACING: '1' }, { TRACING: '1' }]);
   await a('checkout');
+  await eventually(async () => expect(await a('spans')).toContainEqual(expect.objectContaining({ name: 'send tick' })));
   await eventually(async () => expect(await b('spans')).toHaveLength(2));
   const spans = [...(await a('spans')), ...(await b('spans'))];
   expect(new Set(spans.map(span => span.traceId)).size).toBe(1);
