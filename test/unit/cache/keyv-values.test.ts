@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { Keyv } from 'keyv';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { useQuickJson } from '../../../lib/cache/keyv/quick-json.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
 
@@ -34,6 +35,28 @@ it.each([
   onTestFinished(() => parse.mockRestore());
   expect(await roundTrip(cache)).toStrictEqual(expected);
   expect(parse.mock.calls.filter(args => args.length > 1)).toEqual([]);
+});
+
+it("the store writes the text that Keyv's serializer does, since instances compare its digest", async () => {
+  const [keyv, own] = [new Keyv(), new Keyv()];
+  useQuickJson(keyv);
+  const unusual = [
+    [':colon', Buffer.of(1), new Date(NaN), Object.assign(new Date(0), { toJSON: () => ':)' }), () => 1, Symbol('a')],
+    [Object.assign([1], { named: 2 }), Object.assign(Array(2), { 0: 1, named: 2 }), JSON.rawJSON('1'), new URL('a:b')],
+  ].flat();
+  const shapes = {
+    withBoxedValues: true,
+    withDate: true,
+    withMap: true,
+    withNullPrototype: true,
+    withSparseArray: true,
+  };
+  const values = await fc.sample(fc.anything({ ...shapes, withUnicodeString: true }), {
+    seed: 1,
+    numRuns: 1_000,
+  });
+  for (const value of [...values, ...unusual.flatMap(part => [part, [part], { part }])])
+    expect(keyv.serialize({ value })).toBe(own.serialize({ value }));
 });
 
 it("an application's own deserializer stays in use", async () => {
