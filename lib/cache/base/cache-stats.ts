@@ -1,6 +1,6 @@
 /** Figures of one instance. All but `entries` and `bytes` are cumulative. */
 export interface GwyhCacheStats {
-  /** Stored values, including expired ones that have not been released yet. */
+  /** Stored values, including those that are no longer served, but have not been released yet. */
   entries: number;
   /** The size of the stored values. Absent if `maxBytes` is `Infinity`. */
   bytes?: number;
@@ -18,7 +18,7 @@ export interface GwyhCacheStats {
   discardedLoads: number;
   /** Loads that took longer than `loadTimeoutMs`. */
   loadTimeouts?: number;
-  /** Entries dropped by an invalidation or a flush. */
+  /** Entries dropped by an invalidation or a flush. If a tag drops over 1,000, most are counted a moment later. */
   invalidated: number;
   /** Entries dropped because of `maxEntries` or `maxBytes`. */
   evictions: number;

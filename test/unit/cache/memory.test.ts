@@ -19,15 +19,67 @@ it('both caches release expired values that nobody reads, and keep the others', 
   expect([a.has('stale'), await store.get('0'), a.stats().evictions]).toEqual([true, 2, 0]);
 });
 
-it('expired rows are released a few thousand at a time', () => {
+it('expired rows are released a thousand at a time', () => {
   const table = new ExpiringTable({ maxEntries: Infinity, node: {}, now: () => 1 });
-  for (let i = 0; i < 5_000; i++) table.set(`${i}`, { tags: [], releaseAt: 0 });
+  for (let i = 0; i < 3_000; i++) table.set(`${i}`, { tags: [], releaseAt: 0 });
   table.sweep();
-  expect(table.size).toBe(3_000);
+  expect(table.size).toBe(2_000);
   table.set('2500', { tags: [], releaseAt: 2 });
   table.sweep();
   table.sweep();
   expect(table.select({ kind: 'all' })).toEqual(['2500']);
+});
+
+const MANY = Array.from({ length: 3_500 }, (_, i) => `${i}`);
+
+it.each([
+  ['a tag', tenant => tenant.invalidateTag('t')],
+  ['two tags', tenant => tenant.invalidateTag(['t', 'u'])],
+  ['a key that they have read', tenant => tenant.invalidate('inner')],
+  ['a namespace', tenant => tenant.clear()],
+])('the entries of %s are all hidden at once, and released in steps', async (_name, drop) => {
+  const { a } = await startPair();
+  const tenant = a.namespace('tenant');
+  const inner = () => tenant.wrap('inner', () => 'old', { tags: ['t'] });
+  for (const key of MANY) await tenant.wrap(key, inner, { tags: ['u'] });
+  await a.wrap('other', () => 1);
+  const dropping = drop(tenant);
+  expect([a.stats().entries > 2_000, MANY.filter(key => tenant.has(key))]).toEqual([true, []]);
+  // The release spares a newer entry, and a second drop does not.
+  for (const key of ['3000', '3001']) expect(await tenant.wrap(key, () => 'new', { tags: ['u', key] })).toBe('new');
+  await Promise.all([dropping, tenant.invalidateTag('3001')]);
+  await vi.waitUntil(() => a.stats().entries <= 2, 10_000);
+  expect([a.has('other'), tenant.has('3000'), a.stats().invalidated]).toEqual([true, true, MANY.length + 2]);
+});
+
+it('a tag that is dropped again during its release also drops the newer entries', async () => {
+  const { a } = await startPair();
+  for (const key of MANY) await a.wrap(key, () => 'old', { tags: ['t'] });
+  void a.invalidateTag('t');
+  await a.wrap('3000', () => 'newer', { tags: ['t'] });
+  void a.invalidateTag('t');
+  expect([a.stats().entries > 2_000, MANY.filter(key => a.has(key))]).toEqual([true, []]);
+});
+
+it('dropped entries make room before a valid one is evicted', async () => {
+  const { a } = await startPair({ maxEntries: MANY.length + 1 });
+  await a.wrap('oldest', () => 1);
+  for (const key of MANY) await a.wrap(key, () => 1, { tags: ['t'] });
+  void a.invalidateTag('t');
+  for (const key of MANY) await a.wrap(`new ${key}`, () => 1);
+  expect([a.has('oldest'), a.stats().evictions]).toEqual([true, 0]);
+});
+
+it('the entries of a cleared GwyhKeyvStore are all hidden at once, and released in steps', async () => {
+  const { caches } = await startCaches(2, node => new GwyhKeyvStore(node, { invalidateOnSet: false }));
+  const [store] = caches;
+  for (const key of MANY) await store.set(key, 'old', 0);
+  void store.clear();
+  expect(store.entries.stats().entries).toBeGreaterThan(2_000);
+  await store.set('3000', 'new', 0);
+  expect(await store.hasMany(['3000', '3001', '3499'])).toEqual([true, false, false]);
+  await vi.waitUntil(() => store.entries.stats().entries <= 1, 10_000);
+  expect([await store.get('3000'), store.entries.stats().invalidated]).toEqual(['new', MANY.length]);
 });
 
 it('lifetimes of up to a day share a few hundred release times, none of them early', () => {

@@ -75,13 +75,12 @@ it.each([
 });
 
 it.each([
-  ['key', '/k', [keyTag('/inner')], undefined],
-  ['tag', 'own', [keyTag('/inner')], undefined],
-  ['key', '/inner', [keyTag('/inner')], 'inherited'],
-  ['tag', '/k', [ANY_TAG], 'unknown-tags'],
-  ['tag', 'other', ANYTHING, 'too-many-tags'],
-])('the %s %s drops the entry /k, which has inherited %j, for the reason %s', (kind, id, inherited, reason) => {
-  expect(dropReasonOf('k', { tags: ['own', ...inherited], ownTagCount: 1 }, { kind, id })).toBe(reason);
+  ['own', [keyTag('/inner')], undefined],
+  [keyTag('/inner'), [keyTag('/inner')], 'inherited'],
+  [ANY_TAG, [ANY_TAG], 'unknown-tags'],
+  [ANY_TAG, ANYTHING, 'too-many-tags'],
+])('the tag %s drops an entry that has inherited %j for the reason %s', (tag, inherited, reason) => {
+  expect(dropReasonOf({ tags: ['own', ...inherited], ownTagCount: 1 }, tag)).toBe(reason);
 });
 
 it("an entry and the home's copy of it count once, and the copy has no tag for its own key", () => {
