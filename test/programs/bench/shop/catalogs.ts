@@ -96,23 +96,11 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
         bind: `127.0.0.1:${isFirst ? port : 0}`,
         peers: isFirst ? [] : [`127.0.0.1:${port}`],
       }),
-      GwyhCacheModule.forRoot({
-        ttlMs: TTL_MS,
-        commitLagMs: contender === 'gwyh' || contender === 'distributeOnly' ? 0 : undefined,
-        distribute: contender === 'distributeOnly' || contender === 'distribute',
-      }),
+      GwyhCacheModule.forRoot({ ttlMs: TTL_MS, distribute: contender === 'distribute' }),
     ],
     catalog: { provide: Catalog, useClass: DecoratedCatalog },
     isConnected: app => app.get(GwyhNode).isReady && app.get(GwyhNode).members().length === REPLICAS - 1,
   };
 };
 
-export const CATALOGS: Record<Contender, Create> = {
-  none,
-  redis,
-  lru,
-  gwyh,
-  transactions: gwyh,
-  distributeOnly: gwyh,
-  distribute: gwyh,
-};
+export const CATALOGS: Record<Contender, Create> = { none, redis, lru, gwyh, distribute: gwyh };

@@ -19,9 +19,7 @@ export const SHOP_TITLES: Record<Contender, string> = {
   none: 'No cache',
   redis: 'cache-manager on Redis',
   lru: 'lru-cache with pub/sub',
-  gwyh: 'gwyh without rechecks',
-  transactions: 'gwyh',
-  distributeOnly: 'gwyh with distribute, without rechecks',
+  gwyh: 'gwyh',
   distribute: 'gwyh with distribute',
 };
 

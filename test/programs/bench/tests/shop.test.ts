@@ -60,6 +60,6 @@ describe('the shop benchmark', () => {
 
   it('judges the median ratio to each contender that was measured', () => {
     const runs = [10, 12, 30].map(cpuUs => ({ gwyh: { cpuUs }, lru: { cpuUs: 10 } }));
-    expect(judge({ runs })).toMatchObject([{ row: 'gwyh without rechecks / lru-cache', measured: 1.2, isMet: false }]);
+    expect(judge({ runs })).toMatchObject([{ row: 'gwyh / lru-cache', measured: 1.2, isMet: false }]);
   });
 });

@@ -26,8 +26,7 @@ export const shop: Section<ShopResult> = {
 No entry expires.`,
       `- **cache-manager on Redis** is \`wrap()\` and \`del()\` of \`CacheModule\`. The replicas share its entries.
 - **lru-cache with pub/sub** is \`get()\` and \`set()\` in each replica, with deletions published through Redis.
-- **gwyh** is \`@GwyhCached()\` and \`@GwyhInvalidates()\`, with the options that its row names. The decorated method contains the transaction.
-  \`commitLagMs: 0\` turns its rechecks off.`,
+- **gwyh** is \`@GwyhCached()\` and \`@GwyhInvalidates()\`, with the default options, or with \`distribute\`. The decorated method contains the transaction.`,
       `After ${warmUpSeconds} s of warm-up at full speed, the contenders take turns of ${TURN_SECONDS} s with the same requests, which arrive at random times.
 A run has ${turns} turns of each, and all runs use the same processes. Redis ${versions.redis} and gwyh use loopback. PostgreSQL ${versions.postgres}
 uses a Unix socket, without \`fsync\` or an ORM, so a load is cheaper than in most applications.`,

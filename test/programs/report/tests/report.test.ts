@@ -28,8 +28,7 @@ function faultsLine(...failures: number[]): string {
 
 function shopLine(version: string, ...cpuUs: number[]): string {
   const runs = cpuUs.map(us => ({
-    gwyh: { cpuUs: us, p50Ms: 1 },
-    transactions: { cpuUs: 2 * us, p50Ms: 3, loadsPerThousand: 60 },
+    gwyh: { cpuUs: us, p50Ms: 3, loadsPerThousand: 60 },
     distribute: { cpuUs: 3 * us, p50Ms: 4, loadsPerThousand: 20 },
     lru: { cpuUs: 200, p50Ms: 2 },
   }));
@@ -79,16 +78,14 @@ describe('the performance pages', () => {
       shop: [shopLine('v22.1.0', 900), shopLine('v24.1.0', 100, 400), shopLine('v24.2.0', 300)],
       invalidation: [read(`${RESULTS}/invalidation.jsonl`)],
     });
-    expect(page.match(/^\| (Node.js \d+, [^|]+|gwyh without rechecks \/ lru-cache with pub\/sub \|[^|]+)\|/gm)).toEqual(
-      [
-        '| Node.js 24, 3 runs |',
-        '| gwyh without rechecks / lru-cache with pub/sub | 1.5 (0.5 to 2) |',
-        '| Node.js 22, one run |',
-        '| gwyh without rechecks / lru-cache with pub/sub | 4.5 |',
-      ],
-    );
+    expect(page.match(/^\| (Node.js \d+, [^|]+|gwyh \/ lru-cache with pub\/sub \|[^|]+)\|/gm)).toEqual([
+      '| Node.js 24, 3 runs |',
+      '| gwyh / lru-cache with pub/sub | 1.5 (0.5 to 2) |',
+      '| Node.js 22, one run |',
+      '| gwyh / lru-cache with pub/sub | 4.5 |',
+    ]);
     expect(readme).toContain('writes, on Node.js 24:');
-    expect(readme).toContain('| gwyh | 3.0 | 0.60 | 60 |');
+    expect(readme).toContain('| gwyh | 3.0 | 0.30 | 60 |');
   });
 
   it("give the README's shop a row for each measured contender, with two significant digits", () => {
