@@ -1,4 +1,5 @@
 import { GwyhNoHandlerError, type GwyhNode, type IncomingRequest, type MemberInfo, type NodeId } from '../../index.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 
 const NAMESPACE = 'gwyh:throttler';
 
@@ -42,11 +43,13 @@ export class CatchUp {
     if (!this.isBusy) void this.run();
   }
 
-  /** Resolves after the first catch-up, or after `maxMs`. */
+  /** Resolves after the first catch-up, once the node has turned out to be alone, or after `maxMs`. */
   async waitForFirst(maxMs: number): Promise<void> {
     const { clock } = this.node;
     const cancel = clock.schedule(clock.now() + maxMs, this.first.resolve);
-    await this.first.promise;
+    const internals = cacheInternalsOf(this.node);
+    await Promise.race([this.first.promise, internals.awaitFirstJoin()]);
+    if (!internals.joinState.isAlone) await this.first.promise;
     cancel();
   }
 

@@ -23,6 +23,7 @@ export class SharedCounts {
   private readonly offsets = new ClockOffsets();
   private readonly errors: ErrorLog;
   private lastHitId: number;
+  private pending: Update[] = [];
   /** Whether hits were counted while the node had no cluster. */
   private hasUnsent = false;
 
@@ -41,7 +42,7 @@ export class SharedCounts {
       ),
     );
     this.catchUp = new CatchUp(node, name, {
-      pages: () => this.pages(),
+      pages: () => this.paginate(this.allUpdates()),
       receive: (page, from) => this.receive(page, from),
     });
     this.channel = node.channel(name, {
@@ -57,24 +58,33 @@ export class SharedCounts {
     return Math.floor(this.node.clock.now());
   }
 
-  /** Counts a hit, and tells the replicas. The node batches the hits of a busy turn. */
+  /** Counts a hit, and tells the replicas. Far from the limit, the hits of a turn leave together, after their responses. */
   addHit(count: Count, expiresAt: number): void {
     this.lastHitId++;
     const hit: Hit = [this.lastHitId, expiresAt];
     count.add(hit);
-    if (this.node.isReady) void this.broadcast([this.encode([updateOf(count, [hit])])]);
+    this.pending.push(updateOf(count, [hit]));
+    if (count.isNearLimit) this.sendPending();
+    else if (this.pending.length === 1) this.node.clock.endOfTurn(() => this.sendPending());
+  }
+
+  private sendPending(): void {
+    const { pending } = this;
+    if (pending.length === 0) return;
+    this.pending = [];
+    if (this.node.isReady) void this.broadcast(pending);
     else this.hasUnsent = true;
   }
 
   private join(): void {
-    if (this.hasUnsent) void this.broadcast(this.pages());
+    if (this.hasUnsent) void this.broadcast(this.allUpdates());
     this.hasUnsent = false;
     this.catchUp.start();
   }
 
-  private async broadcast(messages: Iterable<Uint8Array>): Promise<void> {
+  private async broadcast(updates: Iterable<Update>): Promise<void> {
     try {
-      for (const message of messages) await this.channel.broadcast(message);
+      for (const page of this.paginate(updates)) await this.channel.broadcast(page);
     } catch (error) {
       if (this.node.isClosed) return;
       this.errors.add('GWYH_EVENT_NOT_SENT', `The throttler's hits were not sent. ${(error as Error).message}`);
@@ -89,30 +99,38 @@ export class SharedCounts {
       this.table.update(key, now, count => {
         count.limit = limit;
         if (count.windowEnd <= now) count.windowEnd = windowEnd + offset;
-        if (blockEnd > 0) count.blockEnd = Math.max(count.blockEnd, blockEnd + offset);
         for (const [id, expiresAt] of hits) count.add([id, expiresAt + offset]);
+        if (blockEnd === 0) return;
+        if (blockEnd + offset > now) count.blockEnd = Math.max(count.blockEnd, blockEnd + offset);
+        // The block has ended on its way here. That clears the hits which led to it, and no later ones.
+        else count.dropHits(Math.max(...hits.map(([, expiresAt]) => expiresAt + offset)));
       });
     }
   }
 
   /** Blocked callers come first, in case this replica stops before the last page. */
-  private *pages(): Generator<Uint8Array> {
-    const maxLength = Math.min(PAGE_LENGTH, this.node.maxMessageBytes / 4);
-    let updates: Update[] = [];
-    let length = 0;
+  private *allUpdates(): Generator<Update> {
     for (const count of this.table.list(this.now()).toReversed()) {
       const hits = [...count.hits];
-      do {
-        const update = updateOf(count, hits.splice(-HITS_PER_UPDATE));
-        updates.push(update);
-        length += JSON.stringify(update).length;
-        if (length < maxLength) continue;
-        yield this.encode(updates);
-        updates = [];
-        length = 0;
-      } while (hits.length > 0);
+      do yield updateOf(count, hits.splice(-HITS_PER_UPDATE));
+      while (hits.length > 0);
     }
-    yield this.encode(updates);
+  }
+
+  private *paginate(updates: Iterable<Update>): Generator<Uint8Array> {
+    const maxLength = Math.min(PAGE_LENGTH, this.node.maxMessageBytes / 4);
+    let page: Update[] = [];
+    let length = 0;
+    for (const update of updates) {
+      if (length >= maxLength) {
+        yield this.encode(page);
+        page = [];
+        length = 0;
+      }
+      page.push(update);
+      length += JSON.stringify(update).length;
+    }
+    yield this.encode(page);
   }
 
   private encode(updates: Update[]): Uint8Array {

@@ -123,22 +123,25 @@ it('admits the limit once among the replicas, and a blocked caller causes no tra
   expect(replicas.complaints).toEqual([]);
 });
 
-it('holds up the start until it has the counts, and for a second if it is alone', async () => {
-  vi.stubEnv('VITEST_WORKER_ID', undefined);
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const replicas = new ThrottledReplicas();
-  const { network, storages } = replicas;
-  async function timeStart() {
-    const startedAt = network.now();
-    storages.push(new GwyhThrottlerStorage(replicas.create()));
-    await network.until(storages.at(-1).onApplicationBootstrap());
-    return network.now() - startedAt;
-  }
-  expect(await timeStart()).toBeCloseTo(1_000, -2);
-  await timeStart();
-  await replicas.admitted(11, [0, 1]);
-  expect(await timeStart()).toBeLessThan(500);
-  expect(await replicas.hit(2)).toMatchObject({ isBlocked: true });
+it('sends the hits of a turn together while their callers are far from the limit', async () => {
+  const replicas = await ThrottledReplicas.start(2);
+  for (const caller of ['ann', 'bob', 'ann']) await replicas.hit(0, caller, { limit: 100 });
+  await replicas.pass(20);
+  expect(replicas.nodes[0].metrics().broadcastsSent).toBe(1);
+  expect(await replicas.hit(1, 'ann', { limit: 100 })).toMatchObject({ totalHits: 3 });
+});
+
+it('keeps the hits that followed a block, if it hears of the block only after its end', async () => {
+  const replicas = await ThrottledReplicas.start(2);
+  const throttler = { blockDuration: 500 };
+  await replicas.admitted(2, [0, 1], 'bob');
+  replicas.isolate(replicas.nodes[1]);
+  expect(await replicas.admitted(11, [0], 'ann', throttler)).toBe(10);
+  await replicas.pass(1_000);
+  await replicas.admitted(4, [1], 'ann', throttler);
+  replicas.network.heal();
+  await replicas.pass(10_000);
+  expect(await replicas.admitted(7, [1], 'ann', throttler)).toBe(6);
 });
 
 it('counts each service apart, and the storages of one node together', async () => {

@@ -43,9 +43,16 @@ export class ReadBarrier {
     private readonly host: ReadBarrierHost,
   ) {}
 
-  /** Returns undefined if the reader need not wait. After the wait, it need not wait again. */
-  wait(): Promise<void> | undefined {
+  /**
+   * Returns undefined if the reader need not wait. After the wait, it need not wait again.
+   * @param mustLook whether to look at the socket even within `UNCHECKED_WORK_MS` of the last look.
+   */
+  wait(mustLook = false): Promise<void> | undefined {
     if (this.isOpen) return undefined;
+    if (mustLook) {
+      this.nextCheckAt = -Infinity;
+      this.checkedAtWorkMs = -Infinity;
+    }
     if (this.caughtUp === undefined && this.mayHaveInput()) this.caughtUp = new Promise(this.awaitPoll);
     this.checks = (this.checks + 1) % CHECKS_PER_OPENING;
     if (this.caughtUp === undefined && this.checks === 0) this.open();
