@@ -43,6 +43,22 @@ it('a group gets the earlier jobs if it starts in the first minute of the cluste
   expect([mail.ids, audit.ids, shop.warnings]).toEqual([numbers(4), [], []]);
 });
 
+it.each([{}, { queue: 'old' }])(
+  'no event runs twice if a handler with %j gets a new queue after the first minute',
+  async extras => {
+    const { cluster, shop, startWorker } = await start();
+    const before = await startWorker('mail', extras);
+    await cluster.pass(MINUTE);
+    for (const id of numbers(3)) shop.client.emit('job', { id });
+    await cluster.pass(1_000);
+    await before.stop();
+    const after = await startWorker('mail', { queue: 'new' });
+    shop.client.emit('job', { id: 3 });
+    await cluster.pass(1_000);
+    expect([before.ids, after.ids]).toEqual([numbers(3), [3]]);
+  },
+);
+
 describe.each([
   ['a job', { queue: 'mail' }, client => client],
   ["a service client's job", { queue: 'mail' }, client => client.forService('mail')],

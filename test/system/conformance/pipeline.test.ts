@@ -215,6 +215,11 @@ describe.each(NAMES)('%s', name => {
     expect(JSON.stringify(expected)).not.toContain('secret');
     await expect(ask('error.wrapped', kind)).rejects.toStrictEqual({ error: expected });
     await expect(ask('error.filtered', kind)).rejects.toStrictEqual(expected);
-    expect(await ask('error.returned', kind)).toStrictEqual({ error: expected });
+  });
+
+  // A reply that is no failure is refused if it would lose data.
+  const RETURNED = Object.keys(ERRORS).filter(kind => kind !== 'values that JSON drops');
+  it.each(RETURNED)('returns %s as JSON does', async kind => {
+    expect(await ask('error.returned', kind)).toStrictEqual(JSON.parse(JSON.stringify({ error: ERRORS[kind]() })));
   });
 });

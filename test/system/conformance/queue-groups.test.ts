@@ -61,20 +61,6 @@ describe.each(NAMES)('queue groups on %s', name => {
     expect(taken[0] / (taken[0] + taken[1] + taken[2])).toBeLessThan(name === 'nats' ? 0.5 : 1 / 3);
   });
 
-  it.each([undefined, 'old'])('runs no event twice when the queue changes from %s', async queue => {
-    const { client, start } = await startCluster();
-    const [before, after] = [[], []];
-    const old = await start(queue, id => before.push(id));
-    keepEmitting(client);
-    await expect.poll(() => before.length, PATIENT).toBeGreaterThan(100);
-    await old.close();
-    // A stalled process can make a new member look up to 250 ms older.
-    await pause(300);
-    await start('new', id => after.push(id));
-    await expect.poll(() => after.length, PATIENT).toBeGreaterThan(20);
-    expect(after.filter(id => before.includes(id))).toEqual([]);
-  });
-
   // Without the module, nothing tells a transport of the hooks. Such an application calls init() first.
   const orders = [['init', 'startAllMicroservices']];
   if (name === 'GwyhModule') orders.push(['startAllMicroservices', 'init']);
