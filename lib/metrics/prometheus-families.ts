@@ -49,17 +49,32 @@ const DURATION = 'gwyh_pattern_duration_seconds';
 const BUCKET = `${DURATION}_bucket`;
 const BUCKET_LABELS = [...LATENCY_BOUNDS_MS.map(ms => ms / 1_000), '+Inf'].map(le => ({ le }));
 
-/** Leaves out the handlers that have not had a message. */
-export function labelPatterns(rows: readonly PatternStatistics[], common: Labels): LabelledPattern[] {
-  return rows
-    .filter(({ count, errors, open, backlog }) => count + errors + open + backlog > 0)
-    .map(row => {
-      const { kind, direction, pattern, queue, to } = row;
-      const sharedLabels: Labels = { ...common, kind, direction, pattern };
-      if (queue !== undefined) sharedLabels.queue = queue;
-      if (to !== undefined) sharedLabels.to_service = to;
-      return { row, sharedLabels };
-    });
+/** Gives a node's patterns the same label objects at each scrape, because the client formats each object only once. */
+export class PatternLabeller {
+  private known = new Map<string, Labels>();
+
+  constructor(private readonly common: Labels) {}
+
+  /** Leaves out the handlers that have not had a message. */
+  label(rows: readonly PatternStatistics[]): LabelledPattern[] {
+    const before = this.known;
+    this.known = new Map();
+    return rows
+      .filter(({ count, errors, open, backlog }) => count + errors + open + backlog > 0)
+      .map(row => {
+        const key = JSON.stringify([row.kind, row.direction, row.pattern, row.queue, row.to]);
+        const sharedLabels = before.get(key) ?? this.labelsOf(row);
+        this.known.set(key, sharedLabels);
+        return { row, sharedLabels };
+      });
+  }
+
+  private labelsOf({ kind, direction, pattern, queue, to }: PatternStatistics): Labels {
+    const labels: Labels = { ...this.common, kind, direction, pattern };
+    if (queue !== undefined) labels.queue = queue;
+    if (to !== undefined) labels.to_service = to;
+    return labels;
+  }
 }
 
 function family([name, help, aggregator]: Definition, seriesOf: Family['seriesOf']): Family {
@@ -113,14 +128,12 @@ function cacheFamilies(): Family[] {
   ];
 }
 
-function perPattern(field: 'count' | 'open' | 'backlog', name: string, help: string): Family {
-  return family([name, help], ({ patterns }) =>
-    patterns.map(({ row, sharedLabels }) => ({ value: row[field], sharedLabels })),
-  );
-}
-
-/** Has a series only for the patterns that have the fault. */
-function perFault(field: 'errors' | 'stuck' | 'unhandled', name: string, help: string): Family {
+/** Has a series only for the patterns whose figure is above 0. */
+function perPattern(
+  field: 'count' | 'open' | 'backlog' | 'errors' | 'stuck' | 'unhandled',
+  name: string,
+  help: string,
+): Family {
   return family([name, help], ({ patterns }) =>
     patterns.filter(({ row }) => row[field]).map(({ row, sharedLabels }) => ({ value: row[field]!, sharedLabels })),
   );
@@ -181,11 +194,11 @@ export const FAMILIES: readonly Family[] = [
     { value: instance.startedAt / 1_000 },
   ]),
   perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
-  perFault('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
+  perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
   perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
   perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler or a member, or for a retry.'),
-  perFault('stuck', 'gwyh_pattern_stuck', 'Handlers that run far longer than usual.'),
-  perFault('unhandled', 'gwyh_pattern_unhandled_total', 'Emitted events that no member handles.'),
+  perPattern('stuck', 'gwyh_pattern_stuck', 'Handlers that run far longer than usual.'),
+  perPattern('unhandled', 'gwyh_pattern_unhandled_total', 'Emitted events that no member handles.'),
   perDelivery(['gwyh_delivery_waiting', 'Events that wait for a queue group or service.'], row => row.waiting),
   perDelivery(
     ['gwyh_delivery_waiting_for_key', 'Events that wait for an earlier one of their key.'],

@@ -49,15 +49,17 @@ const row = (kind, direction, own) => ({
   ...own,
 });
 
-it('exports stuck handlers and unhandled events only for the patterns that have them', async () => {
+it('exports open, waiting, stuck and unhandled messages only for the patterns that have them', async () => {
   const patterns = [
-    row('event', 'handled', { stuck: 2, latency: { buckets: [1], sumMs: 250 } }),
+    row('event', 'handled', { open: 4, stuck: 2, latency: { buckets: [1], sumMs: 250 } }),
     row('request', 'handled'),
     row('event', 'sent', { unhandled: 3 }),
     row('request', 'sent'),
   ];
   const { read } = setUp({ patterns });
   const handler = 'kind=event direction=handled pattern=a';
+  expect(await read('pattern_open')).toEqual([`${handler} 4`]);
+  expect(await read('pattern_backlog')).toEqual([]);
   expect(await read('pattern_stuck')).toEqual([`${handler} 2`]);
   expect(await read('pattern_unhandled_total')).toEqual(['kind=event direction=sent pattern=a 3']);
   expect(await read('pattern_duration_seconds')).toEqual([
