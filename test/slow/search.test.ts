@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 const STUBS = `npm() { :; }
-install_old_releases() { :; }
+install_old_release() { :; }
 check() { [[ "$1 $2" != "$BROKEN" ]]; }
 `;
 

@@ -78,7 +78,7 @@ it('the dashboard and "cache stats" show fetches and unshared loads, which are n
     for (const node of nodes) await node.ready();
     for (let i = 0; ; i++) {
       for (const cache of caches) await cache.wrap('price:' + i, () => i);
-      await caches[0].wrap('rule:' + i, () => ({ apply() {} }));
+      await caches[0].wrap('rule:' + i, () => new (class Rule { id = i })());
       if (caches[2].stats().fetches === 5) console.log('fetching');
       await sleep(50);
     }`;
