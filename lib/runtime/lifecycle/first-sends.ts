@@ -157,26 +157,34 @@ export class FirstSends implements JoinWait {
     const lacksReceivers = groups.fetchMissingGroups(now) || services.hasEventsToReview;
     const lacksAnswers = groupSender.registrations.isAwaited(now) || awaitsSession(engine);
     if ((isUnconfirmed || lacksReceivers || lacksAnswers) && now < arrival.handOver.deadline) return;
-    for (const event of arrival.events.keys())
-      arrival.events.set(event, emitter.findRequestOnlyError(event.pattern, event.routedAs));
+    const { events } = arrival;
+    for (const event of events.keys()) events.set(event, emitter.findRequestOnlyError(event.pattern, event.routedAs));
+    this.withholdFromGroups([...events.keys()].filter(event => events.get(event) !== undefined));
     this.expectsJoin = groups.profilesAtJoin.areAwaitedAt(now) && !groups.hasEmitted;
     this.release();
   }
 
-  /** Withdraws the events whose callers will see the error, so that a retry runs once. The others stay queued. */
+  /** Withdraws the events whose callers will see the error. The others stay queued. */
   private failUnsent(ErrorClass: new (message: string) => Error, reason: string): void {
     const { engine, connectivity, messaging } = this.node;
-    const { groups, sender } = messaging.events;
+    const { groups } = messaging.events;
     if (this.arrival === undefined || engine.hasHadLink || !connectivity.isOutsider()) return;
     const { events } = this.arrival;
     // An event of a lifecycle hook precedes the node's own groups.
     const failed = [...events.keys()].filter(each => each.isObserved() && !groups.hasGroups(each.pattern, each.zones));
     if (failed.length === 0) return;
     engine.withdraw(new Set(failed.map(each => each.sequence)));
-    sender.sendPending();
-    sender.log.withdraw(new Set(failed.map(each => each.groupSequence)));
+    this.withholdFromGroups(failed);
     const error = new ErrorClass(`The event was not sent, because ${reason}. ${this.node.explainPendingJoin()}`);
     for (const event of failed) events.set(event, error);
+  }
+
+  /** A group that starts later would get a failed event, and its retry too. */
+  private withholdFromGroups(failed: readonly EarlyEvent[]): void {
+    if (failed.length === 0) return;
+    const { sender } = this.node.messaging.events;
+    sender.sendPending();
+    sender.log.withdraw(new Set(failed.map(each => each.groupSequence)));
   }
 
   private release(): void {

@@ -81,10 +81,17 @@ describe.concurrent('an instance whose only seed is down', () => {
   });
 });
 
-it('an emit before the join fails if only a @MessagePattern() has its pattern', async test => {
+it('an emit before the join fails if only a @MessagePattern() has its pattern, and is not sent later', async test => {
   const { node } = await start(test, { peers: [], requests: true }, [MessagePattern('sum')]);
-  const { client } = await start(test, { peers: [`127.0.0.1:${node.address.port}`] });
-  await expect(lastValueFrom(client.emit('sum', {}))).rejects.toThrow('@MessagePattern()');
+  const peers = [`127.0.0.1:${node.address.port}`];
+  const { client } = await start(test, { peers });
+  client.emit('job', { id: 'kept' });
+  await expect(lastValueFrom(client.emit('sum', { id: 'failed' }))).rejects.toThrow('@MessagePattern()');
+  const { runs } = await start(test, { peers }, [EventPattern(['job', 'sum'], { queue: 'mail' })]);
+  await expect.poll(() => runs, PATIENT).toContain('kept');
+  client.emit('sum', { id: 'retried' });
+  await expect.poll(() => runs, PATIENT).toContain('retried');
+  expect(runs).toEqual(['kept', 'retried']);
 });
 
 it.for([{ peers: [] }, { bind: undefined }, {}])('a lone instance with %o does not wait', async (options, test) => {
