@@ -81,10 +81,14 @@ const hasPrivateFields = memoize(prototype => {
   return typeof owner === 'function' && PRIVATE_FIELD.test(Function.prototype.toString.call(owner));
 });
 
+const PUBLIC_FIELD = /\bthis\.\w+\b(?!\()/;
+
 const hidesState = memoize(prototype =>
   Reflect.ownKeys(prototype).some(key => {
-    const member: unknown = Object.getOwnPropertyDescriptor(prototype, key)!.value;
-    // Getters, inherited data and the Symbol.toStringTag of built-in classes are not functions.
+    const { value: member, get } = Object.getOwnPropertyDescriptor(prototype, key)!;
+    // A compiler may leave out the optional fields of a DTO.
+    if (get !== undefined && PUBLIC_FIELD.test(Function.prototype.toString.call(get))) return false;
+    // Other getters, inherited data and the Symbol.toStringTag of built-in classes are not functions.
     if (typeof member !== 'function' || key === Symbol.iterator || key === Symbol.asyncIterator) return true;
     return key === 'constructor' && hasPrivateFields(prototype);
   }),

@@ -29,7 +29,15 @@ const CONVERTED = [
   ['an empty typed array', new Float32Array(0), 'data.side is a Float32Array'],
 ];
 
+const secrets = new WeakMap();
+class Opaque {
+  get id() {
+    return secrets.get(this);
+  }
+}
+
 const REFUSED = [
+  ['an object with state behind a getter', new Opaque(), 'data.side (Opaque)'],
   ['a filter with symbol keys', { age: { [Symbol.for('gt')]: 18 } }, 'data.side.age has only symbol keys'],
   ['URLSearchParams', new URLSearchParams('a=1'), 'data.side (URLSearchParams)'],
   ['a Response', new Response(''), 'data.side (Response)'],
@@ -44,6 +52,15 @@ it.each(CONVERTED)('sends %s as JSON would, unless the mode is strict', (_, side
   const data = { id: 7, side, after: 'x' };
   expect(setUp().emit(data)).toStrictEqual(viaJson(data));
   expect(() => setUp('strict').emit(data)).toThrow(problem);
+});
+
+it('sends a DTO whose optional fields are all absent, whatever a getter derives from them', () => {
+  class PageQuery {
+    get skip() {
+      return ((this.page ?? 1) - 1) * 20;
+    }
+  }
+  expect(setUp().emit(new PageQuery())).toStrictEqual({});
 });
 
 describe.each(REFUSED)('%s', (_, side, problem) => {
