@@ -92,11 +92,13 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
   const bind = findValue('bind', options, environment);
   const peers = findValue('peers', options, environment);
   const missing = [...(keys === undefined ? ['KEYS', 'KEYS_FILE'] : []), ...(peers === undefined ? ['PEERS'] : [])];
-  // A misspelled variable may explain an error below. A tool runs in the environment of an application, which may read it.
-  checkUnknownVariables(environment, options.zone === GWYH_VISITOR ? [] : missing, logger);
+  const network = withMethods('network', options.network ?? udpNetwork, NETWORK_METHODS);
+  // A tool or a test runs in the environment of an application, which may read the variable itself.
+  const isApplication = options.zone !== GWYH_VISITOR && network === udpNetwork;
+  // A misspelled variable may explain an error below.
+  checkUnknownVariables(environment, isApplication ? missing : [], logger);
   const scalars = readOptions(NODE_OPTIONS, options, environment);
   warnOfUnknownCodes(scalars.mutedWarnings, logger);
-  const network = withMethods('network', options.network ?? udpNetwork, NETWORK_METHODS);
   const port = peers === undefined && network === udpNetwork ? localSeedPort(environment) : DEFAULT_PORT;
   return {
     ...scalars,

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { variableOf } from '../../../../lib/runtime/config/option-table.js';
 import { parseZones } from '../../../../lib/runtime/config/zones.js';
+import { VirtualNetwork } from '../../../../lib/testing/index.js';
 import { MemoryLogger } from '../../nest/memory-logger.js';
 
 let logger: MemoryLogger;
@@ -126,6 +127,11 @@ describe('unknown variables', () => {
     '%s fails the start of a node that lacks that setting',
     name => expect(() => resolve({}, { [name]: 'a' })).toThrow(/Did you mean GWYH_(KEYS|PEERS).*UNKNOWN_VARIABLE/),
   );
+
+  it.each(['GWYH_KEY', 'GWYH_SEED'])('%s does not stop a test on a virtual network', name => {
+    resolve({ network: new VirtualNetwork() }, { [name]: '42' });
+    expect(logger.of('warn')).toEqual([expect.stringContaining(name)]);
+  });
 
   it.each(['GWYH_KEYS_OLD', 'GWYH_PEERS_SERVICE', 'GWYH_NODES', 'GWYH_PORT'])("%s may be the application's", name => {
     resolve({}, { [name]: 'a' });
