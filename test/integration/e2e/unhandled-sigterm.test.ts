@@ -7,11 +7,12 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
 
 const PATIENT = { timeout: 10_000 };
+const KEYS = [`hex:${'5a'.repeat(32)}`];
 
 /** Starts the application, has it begin a job and a request, and sends SIGTERM. */
-async function signalBusyApp(settings = {}) {
+async function signalBusyApp({ keys = KEYS, ...settings } = {}) {
   const logger = { log() {}, warn() {}, error() {} };
-  const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], logger });
+  const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], keys: keys ?? undefined, logger });
   onTestFinished(() => node.close());
   const seen = [];
   const server = new GwyhServer(node, { logger });
@@ -19,7 +20,7 @@ async function signalBusyApp(settings = {}) {
   await new Promise(resolve => server.listen(resolve));
   node.on('left', () => seen.push('left'));
 
-  const argument = JSON.stringify({ peer: `127.0.0.1:${node.address.port}`, ...settings });
+  const argument = JSON.stringify({ peer: `127.0.0.1:${node.address.port}`, keys: keys ?? undefined, ...settings });
   const env = { ...process.env, VITEST_WORKER_ID: undefined };
   const child = fork(new URL('fixtures/app-without-hooks.mjs', import.meta.url), [argument], { env, execArgv: [] });
   onTestFinished(() => void child.kill('SIGKILL'));
@@ -31,7 +32,11 @@ async function signalBusyApp(settings = {}) {
   worker.emit('job', 1);
   const ask = () => lastValueFrom(worker.send('ask', 1)).catch(error => error.name);
   const reply = ask();
-  const page = url && fetch(`${url}/slow`).then(response => response.text(), String);
+  const page =
+    url &&
+    fetch(`${url}/slow`)
+      .then(response => response.text())
+      .catch(String);
   await expect.poll(() => seen, PATIENT).toHaveLength(url ? 3 : 2);
   seen.length = 0;
   child.kill('SIGTERM');
@@ -55,6 +60,12 @@ describe('SIGTERM without shutdown hooks', () => {
     const { child, url, endedBy } = await signalBusyApp();
     await expect(fetch(url)).rejects.toThrow('fetch failed');
     child.kill('SIGTERM');
+    expect(await Promise.race([endedBy, pause(3_000)])).toBe('SIGTERM');
+  });
+
+  it('waits for no open stream on a development machine, which has no key', async () => {
+    const { child, endedBy } = await signalBusyApp({ keys: null, hasStream: true });
+    child.send('finish');
     expect(await Promise.race([endedBy, pause(3_000)])).toBe('SIGTERM');
   });
 
