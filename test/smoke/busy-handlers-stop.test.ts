@@ -83,6 +83,17 @@ it('jobs and requests behind a backlog of events do not wait for its end', async
   expect(worker.started.filter(data => typeof data === 'number')).toEqual(upTo(100));
 });
 
+it('a stop under twice the load that it can handle waits for its backlog, and once for what arrives meanwhile', async () => {
+  const { cluster, worker, api, stop } = await startService(allKinds);
+  const { network } = cluster;
+  for (const id of upTo(300)) network.schedule(network.now() + 100 * id, () => void api.emit('tick', id));
+  await cluster.pass(3_000, 50);
+  // The backlog takes 3 s, and that which builds up meanwhile takes 6 s.
+  expect(await stop()).toBeLessThan(12_000);
+  expect(worker.started).toEqual(upTo(worker.started.length));
+  expect(countDropped(worker)).toBe(0);
+});
+
 const render = ({ onRequest }) => onRequest('render', 20);
 
 describe('the waiting requests of a replica that stops', () => {
