@@ -16,11 +16,11 @@ export class ErrorLog {
     private readonly subject = 'errors of this kind',
   ) {}
 
-  add(code: WarningCode, message: string): void {
+  add(code: WarningCode, message: string, thrown?: unknown): void {
     if (!this.throttle.admit(code)) return;
     const text = message.length > MAX_LENGTH ? `${message.slice(0, MAX_LENGTH)}...` : message;
     const line = `${text} (Further ${this.subject} are not logged for ${INTERVAL_MS / 1_000} s.)`;
     if (this.level === 'log') logOf(this.node).log(line);
-    else logOf(this.node)[this.level](code, line);
+    else logOf(this.node)[this.level](code, line, thrown);
   }
 }

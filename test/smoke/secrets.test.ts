@@ -114,7 +114,7 @@ it('the hash of a key depends only on the cluster key', async () => {
 
 it('received text can neither start a log line nor control a terminal', async () => {
   const { cluster, replicas, lines } = await startShop();
-  const hostile = 'x\r\n[Nest] LOG forged\u001b[2J\u0085\u009b\u2028\u202e\u2066';
+  const hostile = 'x\n    at forged\r\n[Nest] LOG forged\u001b[2J\u0085\u009b\u2028\u202e\u2066';
   for (const pattern of [`fails.${hostile}`, hostile, 'throws']) replicas[0].client.emit(pattern, hostile);
   await cluster.pass(1_000);
 
@@ -122,5 +122,6 @@ it('received text can neither start a log line nor control a terminal', async ()
   expect(quoting.length).toBeGreaterThanOrEqual(2);
   // Stack frames keep their lines.
   expect(quoting.join()).toContain('\n    at ');
+  expect(quoting.join()).not.toContain('\n    at forged');
   for (const line of quoting) expect(line.replaceAll('\n    at ', '')).toMatch(/^[ -~]+$/);
 });

@@ -83,10 +83,7 @@ export class TriggerBus {
     try {
       await listener(event);
     } catch (error) {
-      this.errors.add(
-        'GWYH_EVENT_LISTENER_FAILED',
-        `A subscriber to GraphQL events threw: ${error instanceof Error ? error.stack : String(error)}`,
-      );
+      this.errors.add('GWYH_EVENT_LISTENER_FAILED', `A subscriber to GraphQL events threw: ${String(error)}`, error);
     }
   }
 }

@@ -47,6 +47,7 @@ export class MethodHook {
           logger.error(
             'GWYH_EVENT_LISTENER_FAILED',
             `${this.name} method ${name} failed: ${describeHandlerError(error)}`,
+            error,
           );
         }
       }),

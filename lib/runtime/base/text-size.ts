@@ -36,11 +36,9 @@ export function cutText(text: string, maxSize: number, sizeOf = (part: string): 
 /** Characters of a logged error's message, and again of its stack frames. */
 const MAX_LOGGED_LENGTH = 2_000;
 
-/** Shortens an error's message or stack, which may quote a whole payload. Keeps the frames that follow a long message. */
+/** Shortens an error's message, which may quote a whole payload. */
 export function cutForLog(text: string): string {
   if (text.length <= 2 * MAX_LOGGED_LENGTH) return text;
   const start = cutText(text, MAX_LOGGED_LENGTH);
-  const framesAt = text.indexOf('\n    at ', start.length);
-  const frames = framesAt === -1 ? '' : cutText(text.slice(framesAt), MAX_LOGGED_LENGTH);
-  return `${start}... (${text.length - start.length - frames.length} more characters)${frames}`;
+  return `${start}... (${text.length - start.length} more characters)`;
 }

@@ -8,7 +8,7 @@ import { isError } from '../../codec/event-types.js';
 const MAX_DETAIL = 2_000;
 
 export function describeHandlerError(error: unknown): string {
-  if (isError(error)) return cutForLog(String(error.stack ?? error.message));
+  if (isError(error)) return cutForLog(String(error));
   return describeDetail(hasMessage(error) ? error.message : error);
 }
 

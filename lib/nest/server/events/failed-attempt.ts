@@ -28,6 +28,7 @@ export async function reportFailedAttempt(attempt: FailedAttempt, logger: Log): 
       logger.error(
         'GWYH_EVENT_LISTENER_FAILED',
         `${subject} may be retried, because "retryIf" has thrown: ${describeHandlerError(fault)}`,
+        fault,
       );
       return true;
     }

@@ -37,11 +37,6 @@ it('errors name the remedy that fits their cause', () => {
 it.each([
   ['is kept up to 4,000 characters', 'x'.repeat(4_000), 'x'.repeat(4_000)],
   ['is cut to 2,000 beyond that', 'x'.repeat(4_001), `${'x'.repeat(2_000)}... (2001 more characters)`],
-  [
-    'keeps its frames',
-    `${'x'.repeat(5_000)}\n    at main`,
-    `${'x'.repeat(2_000)}... (3000 more characters)\n    at main`,
-  ],
 ])('a logged error %s', (_, text, logged) => {
   expect(cutForLog(text)).toBe(logged);
 });

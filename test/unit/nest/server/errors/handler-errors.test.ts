@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { describeHandlerError } from '../../../../../lib/nest/server/errors/handler-errors.js';
 
 it.each([
-  ['an Error with where it comes from', new Error('kaput'), /^Error: kaput\n +at .*handler-errors/],
+  ['an Error by its name and message', new Error('kaput'), /^Error: kaput$/],
   [
     'an object with a message, as Nest makes of errors, by the message',
     { status: 'error', message: 'kaput' },
