@@ -2,9 +2,10 @@ import 'reflect-metadata';
 import dgram from 'node:dgram';
 import { EventEmitter } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
+import { Keyv } from 'keyv';
 import { of } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { GwyhCache } from '../../lib/cache/index.js';
+import { GwyhCache, GwyhKeyvStore } from '../../lib/cache/index.js';
 import { RemoteCaches } from '../../lib/cache/tools.js';
 import { GwyhClientProxy, GwyhRecordBuilder, GwyhServer } from '../../lib/index.js';
 import { GwyhInspector, GwyhNode, OTHER_PATTERNS } from '../../lib/runtime/index.js';
@@ -334,6 +335,15 @@ describe('cache', () => {
     const { stdout } = await run('cache find cart:alice');
     expect(stdout.at(-1)).toContain(`"cart:alice" (logged as ${await formOf('cart:alice')}) on 1 of 2`);
     expect(stdout.at(-2)).toContain(`"user:alice" (logged as ${await formOf('user:alice')})`);
+  });
+
+  it.each(['keyv', 'carts'])('find prints the logged form of a key in the Keyv namespace %s', async namespace => {
+    const { run, shops } = await startShop();
+    const lines = [];
+    const store = new GwyhKeyvStore(shops[0].node, { logger: { warn: line => lines.push(line) }, maxBytes: 100_000 });
+    await new Keyv({ store, namespace }).set('cart:alice', 'x'.repeat(200_000));
+    const { stdout } = await run(`cache find cart:alice --namespace ${namespace}`);
+    expect(stdout.at(-1)).toContain(`(logged as ${/cache key "(.*?)"/.exec(lines[0])[1]})`);
   });
 
   it('find lists the holders of a key or tag, and points to other namespaces', async () => {
