@@ -1,4 +1,5 @@
 import { decodeEvent, decodeEventPattern, encodeEvent, type GwyhChannel, type GwyhNode } from '../../index.js';
+import { describeThrown } from '../../runtime/internal.js';
 import { ErrorLog } from '../error-log.js';
 import { compileGlob } from './glob.js';
 
@@ -83,7 +84,11 @@ export class TriggerBus {
     try {
       await listener(event);
     } catch (error) {
-      this.errors.add('GWYH_EVENT_LISTENER_FAILED', `A subscriber to GraphQL events threw: ${String(error)}`, error);
+      this.errors.add(
+        'GWYH_EVENT_LISTENER_FAILED',
+        `A subscriber to GraphQL events threw: ${describeThrown(error)}`,
+        error,
+      );
     }
   }
 }

@@ -1,14 +1,14 @@
 import { inspect } from 'node:util';
 import { HttpException } from '@nestjs/common';
 import { RpcException } from '@nestjs/microservices';
-import { cutForLog, cutText, type HandlerError } from '../../../runtime/internal.js';
+import { cutText, describeThrown, type HandlerError } from '../../../runtime/internal.js';
 import { isError } from '../../codec/event-types.js';
 
 /** Maximum logged length of error details, which often contain the whole rejected event. */
 const MAX_DETAIL = 2_000;
 
 export function describeHandlerError(error: unknown): string {
-  if (isError(error)) return cutForLog(String(error));
+  if (isError(error)) return describeThrown(error);
   return describeDetail(hasMessage(error) ? error.message : error);
 }
 

@@ -30,5 +30,5 @@ it.each([
 });
 
 it('an error without a stack is described by its message', () => {
-  expect(describeHandlerError(Object.assign(new Error('No.'), { stack: undefined }))).toBe('Error: No.');
+  expect(describeHandlerError(Object.assign(new Error('No.'), { stack: undefined }))).toBe('No.');
 });
