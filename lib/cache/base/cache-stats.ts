@@ -18,7 +18,7 @@ export interface GwyhCacheStats {
   discardedLoads: number;
   /** Loads that took longer than `loadTimeoutMs`. */
   loadTimeouts?: number;
-  /** Entries dropped by an invalidation or a flush. If a tag drops over 1,000, most are counted a moment later. */
+  /** Entries dropped by an invalidation or a flush. If a tag drops over 500, most are counted a moment later. */
   invalidated: number;
   /** Entries dropped because of `maxEntries` or `maxBytes`. */
   evictions: number;

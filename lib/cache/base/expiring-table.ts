@@ -5,7 +5,7 @@ import { type Tagged, TaggedTable } from './tagged-table.js';
 const SWEEP_MS = 1_000;
 
 /** Takes a millisecond or two. Other work runs before the next ones. */
-const ROWS_AT_ONCE = 1_000;
+const ROWS_AT_ONCE = 500;
 
 interface Expiring extends Tagged {
   /** From `releaseTime()`. */
@@ -35,8 +35,9 @@ export function releaseTime(now: number, expiresAt: number): number {
  */
 export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
   private readonly byReleaseTime = new IdIndex<number>();
-  /** The hidden rows, by the tag that has dropped them. */
-  private readonly dropped = new IdIndex<string>();
+  /** A row is hidden if its id is listed under one of its tags. Released ids stay, since a shrinking set is rehashed. */
+  private readonly dropped = new Map<string, Set<string>>();
+  private dropping: Iterator<string> | undefined;
   private releasing: Iterator<void> | undefined;
   private readonly timer = createTimer(new WeakRef(this), 'sweep');
   private readonly dropTimer = createTimer(new WeakRef(this), 'releaseDropped');
@@ -54,25 +55,19 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
   }
 
   override set(id: string, row: Row): void {
-    if (this.findDroppedTag(id) !== undefined) this.delete(id);
-    // Dropped rows make room before a valid one is evicted.
-    if (this.size >= this.maxRows || this.bytes + (row.bytes ?? 1) > this.maxBytes) this.releaseDropped();
+    this.releaseIfDropped(id);
+    // Dropped rows make room before a valid one is evicted, and go faster than new ones come.
+    this.releaseDropped(2);
     super.set(id, row);
   }
 
   override delete(id: string): boolean {
-    const tag = this.findDroppedTag(id);
-    if (tag === undefined) return super.delete(id);
-    const row = super.peek(id)!;
-    super.delete(id);
-    this.options.onDropped(id, row, tag);
-    return false;
+    return !this.releaseIfDropped(id) && super.delete(id);
   }
 
   override clear(): void {
     super.clear();
     this.byReleaseTime.groups.clear();
-    this.dropped.groups.clear();
   }
 
   override ids(kind: 'key' | 'tag'): Iterable<string> {
@@ -80,19 +75,25 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
   }
 
   dropTags(tags: readonly string[]): void {
-    const isTimerDue = this.dropped.groups.size > 0;
-    for (const tag of tags) this.byTag.moveTo(this.dropped, tag);
-    if (!isTimerDue) this.releaseDropped();
+    for (const tag of tags) {
+      const ids = this.byTag.take(tag);
+      if (ids === undefined) continue;
+      const earlier = this.dropped.get(tag);
+      if (earlier === undefined) this.dropped.set(tag, ids);
+      else for (const id of ids) earlier.add(id);
+    }
+    if (this.dropped.size === 0 || this.dropping !== undefined) return;
+    this.dropping = this.listDropped();
+    this.releaseDropped();
   }
 
-  releaseDropped(): void {
-    let count = 0;
-    for (const tag of this.dropped.groups.keys()) {
-      for (const id of this.dropped.idsOf(tag)) {
-        if (count++ === ROWS_AT_ONCE) return this.dropTimer.start(1);
-        this.delete(id);
-      }
+  releaseDropped(limit = ROWS_AT_ONCE): void {
+    for (let count = 0; count < limit && this.dropping !== undefined; count++) {
+      const { done, value: id } = this.dropping.next();
+      if (done) this.dropping = undefined;
+      else this.releaseIfDropped(id);
     }
+    if (this.dropping !== undefined) this.dropTimer.start(1);
   }
 
   sweep(): void {
@@ -113,6 +114,7 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
 
   protected override index(id: string, row: Row): void {
     super.index(id, row);
+    for (const tag of row.tags) this.dropped.get(tag)?.delete(id);
     if (row.releaseAt === Infinity) return;
     this.byReleaseTime.add(row.releaseAt, id);
     this.timer.start(SWEEP_MS);
@@ -121,22 +123,35 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
   protected override unindex(id: string, row: Row): void {
     super.unindex(id, row);
     this.byReleaseTime.delete(row.releaseAt, id);
-    for (const tag of row.tags) this.dropped.delete(tag, id);
   }
 
   private findDroppedTag(id: string): string | undefined {
-    if (this.dropped.groups.size === 0) return undefined;
-    return super.peek(id)?.tags.find(tag => this.dropped.idsOf(tag).has(id));
+    if (this.dropped.size === 0) return undefined;
+    return super.peek(id)?.tags.find(tag => this.dropped.get(tag)?.has(id));
+  }
+
+  private releaseIfDropped(id: string): boolean {
+    const tag = this.findDroppedTag(id);
+    if (tag === undefined) return false;
+    const row = super.peek(id)!;
+    super.delete(id);
+    this.options.onDropped(id, row, tag);
+    return true;
+  }
+
+  private *listDropped(): Iterator<string> {
+    for (const [tag, ids] of this.dropped) {
+      yield* ids;
+      this.dropped.delete(tag);
+    }
   }
 
   /** Each step looks at one row. */
   private *release(now: number): Iterator<void> {
     for (const releaseAt of this.byReleaseTime.groups.keys()) {
       if (releaseAt > now) continue;
-      const ids = this.byReleaseTime.idsOf(releaseAt);
       // Emptying a large set would make V8 rehash it several times.
-      this.byReleaseTime.groups.delete(releaseAt);
-      for (const id of ids) {
+      for (const id of this.byReleaseTime.take(releaseAt)!) {
         // The row may have been replaced between two steps.
         if (this.peek(id)?.releaseAt === releaseAt) this.delete(id);
         yield;

@@ -22,12 +22,10 @@ export class IdIndex<Group> {
     if (wasLast) this.groups.delete(group);
   }
 
-  /** Takes the same time for a group of any size, unless the target has that group too. */
-  moveTo(target: IdIndex<Group>, group: Group): void {
+  /** Removes a group, and returns its ids. Takes the same time for a group of any size. */
+  take(group: Group): Set<string> | undefined {
     const ids = this.groups.get(group);
-    if (ids === undefined) return;
-    if (target.groups.has(group)) for (const id of this.idsOf(group)) target.add(group, id);
-    else target.groups.set(group, ids);
     this.groups.delete(group);
+    return typeof ids === 'string' ? new Set([ids]) : ids;
   }
 }

@@ -19,15 +19,15 @@ it('both caches release expired values that nobody reads, and keep the others', 
   expect([a.has('stale'), await store.get('0'), a.stats().evictions]).toEqual([true, 2, 0]);
 });
 
-it('expired rows are released a thousand at a time', () => {
+it('expired rows are released a few hundred at a time', () => {
   const table = new ExpiringTable({ maxEntries: Infinity, node: {}, now: () => 1 });
-  for (let i = 0; i < 3_000; i++) table.set(`${i}`, { tags: [], releaseAt: 0 });
+  for (let i = 0; i < 1_400; i++) table.set(`${i}`, { tags: [], releaseAt: 0 });
   table.sweep();
-  expect(table.size).toBe(2_000);
-  table.set('2500', { tags: [], releaseAt: 2 });
+  expect(table.size).toBe(900);
+  table.set('700', { tags: [], releaseAt: 2 });
   table.sweep();
   table.sweep();
-  expect(table.select({ kind: 'all' })).toEqual(['2500']);
+  expect(table.select({ kind: 'all' })).toEqual(['700']);
 });
 
 const MANY = Array.from({ length: 3_500 }, (_, i) => `${i}`);
