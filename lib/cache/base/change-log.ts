@@ -27,13 +27,4 @@ export class ChangeLog<Row extends object | number> extends LRUCache<string, Row
   recordClear(at: number): void {
     this.lastClearAt = Math.max(this.lastClearAt, at);
   }
-
-  /**
-   * The rule for a source that applies changes up to `lagMs` late: a read that began within that time of a change, or
-   * of a clear, may have returned the old value. Returns when the source has caught up, or undefined if it already had.
-   */
-  lagEndsAt(readAt: number, changedAt: number, lagMs: number): number | undefined {
-    const caughtUpAt = Math.max(changedAt, this.lastClearAt) + lagMs;
-    return readAt < caughtUpAt ? caughtUpAt : undefined;
-  }
 }

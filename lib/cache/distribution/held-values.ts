@@ -48,7 +48,6 @@ export class HeldValues {
       bytes,
       loadedAt: start.nodeAt,
       freshUntil,
-      staleUntil: freshUntil,
       releaseAt: releaseTime(performance.now(), freshUntil),
       staleMs: 0,
       hasFailedRecheck: false,

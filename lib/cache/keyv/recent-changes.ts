@@ -85,7 +85,7 @@ export class RecentChanges {
     const changedAt = Math.max(change?.at ?? -Infinity, this.histories.clearedAt);
     const age = now - changedAt;
     if (age >= DOUBT_MS + lagMs) return Infinity;
-    const isEarly = this.histories.lagEndsAt(missedAt, change?.foreignAt ?? -Infinity, lagMs) !== undefined;
+    const isEarly = missedAt < Math.max(change?.foreignAt ?? -Infinity, this.histories.clearedAt) + lagMs;
     const isBack = history !== undefined && now - history.droppedAt < DOUBT_MS && history.dropped.includes(digest);
     return isEarly || isBack ? changedAt + Math.max(lagMs, age * BACKOFF) : Infinity;
   }

@@ -1,3 +1,5 @@
+import { isObject, isPlainObject } from '../base/difference.js';
+
 /** How many properties and elements are examined, so that a large value costs no more than a small one. */
 const MAX_PARTS = 32;
 
@@ -6,7 +8,7 @@ export function isSingleUse(value: unknown): boolean {
   const parts = [value];
   // The loop also visits what it appends.
   for (const part of parts) {
-    if (typeof part !== 'object' || part === null) continue;
+    if (!isObject(part)) continue;
     if (isConsumedByReading(part)) return true;
     if (parts.length <= MAX_PARTS) parts.push(...firstPartsOf(part, MAX_PARTS + 1 - parts.length));
   }
@@ -28,9 +30,4 @@ function firstPartsOf(object: object, count: number): unknown[] {
   if (!isPlainObject(object)) return [];
   const names = Object.keys(object).slice(0, count);
   return names.map(name => Object.getOwnPropertyDescriptor(object, name)?.value);
-}
-
-function isPlainObject(object: object): boolean {
-  const prototype: unknown = Object.getPrototypeOf(object);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
