@@ -6,4 +6,11 @@ interface ConditionalCost extends AcceptedCost {
 }
 
 /** What each deliberate change costs. Add an entry in a commit of its own, and delete it once its releases are no longer compared. */
-export const ACCEPTED_COSTS: readonly ConditionalCost[] = [];
+export const ACCEPTED_COSTS: readonly ConditionalCost[] = [
+  {
+    reason: 'Writes are rechecked by default. Those of a job cost most, and the scenarios write only from jobs.',
+    releases: ['0.15.0'],
+    appliesTo: ({ cache }) => cache !== undefined && !('commitLagMs' in cache.options),
+    ratios: { loads: 5.5 },
+  },
+];
