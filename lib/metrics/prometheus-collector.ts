@@ -2,14 +2,7 @@ import type { GwyhCache } from '../cache/index.js';
 import type { GwyhClientProxy, GwyhServer } from '../index.js';
 import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js';
 import { readCaches } from './cache-readings.js';
-import {
-  DROPS_NAME,
-  FAMILIES,
-  type Family,
-  PatternLabeller,
-  type Reading,
-  type Series,
-} from './prometheus-families.js';
+import { DROPS_NAME, FAMILIES, type Family, labelPatterns, type Reading, type Series } from './prometheus-families.js';
 
 /**
  * The objects whose metrics `registerGwyhMetrics()` exports. Only `node` is required.
@@ -42,7 +35,7 @@ const LABEL = 'gwyh_cluster';
 
 /** The metrics of one registry, shared by all its nodes. */
 export class Collector {
-  private readonly sources = new Map<string, GwyhMetricSources & { labeller: PatternLabeller }>();
+  private readonly sources = new Map<string, GwyhMetricSources>();
   private snapshots: Snapshot[] | undefined;
 
   constructor(private readonly registry: MetricRegistry) {
@@ -63,9 +56,7 @@ export class Collector {
         'the registry already has such a node. Pass another "name" or "registry".',
       );
     }
-    // Not `service`, which Prometheus setups commonly use for the Kubernetes service.
-    const labeller = new PatternLabeller({ [LABEL]: name, gwyh_service: sources.node.instance.service });
-    const entry = { ...sources, labeller };
+    const entry = { ...sources };
     this.sources.set(name, entry);
     return () => {
       if (this.sources.get(name) === entry) this.sources.delete(name);
@@ -107,14 +98,15 @@ export class Collector {
     });
     this.removeClosed();
     const caches = [...this.sources.values()].map(({ cache }) => cache);
-    this.snapshots = [...this.sources].map(([name, { node, client, server, cache, labeller }]) => {
+    this.snapshots = [...this.sources].map(([name, { node, client, server, cache }]) => {
       const statistics = node.statistics();
       const members = node.members().filter(member => !isVisitor(member)).length;
       return {
         name,
         instance: node.instance,
         statistics,
-        patterns: labeller.label(statistics.patterns),
+        // Not `service`, which Prometheus setups commonly use for the Kubernetes service.
+        patterns: labelPatterns(statistics.patterns, { [LABEL]: name, gwyh_service: node.instance.service }),
         node: { ...node.metrics(), ready: Number(node.isReady), members },
         client: client?.metrics(),
         server: server?.metrics(),

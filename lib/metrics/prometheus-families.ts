@@ -49,32 +49,17 @@ const DURATION = 'gwyh_pattern_duration_seconds';
 const BUCKET = `${DURATION}_bucket`;
 const BUCKET_LABELS = [...LATENCY_BOUNDS_MS.map(ms => ms / 1_000), '+Inf'].map(le => ({ le }));
 
-/** Gives a node's patterns the same label objects at each scrape, because the client formats each object only once. */
-export class PatternLabeller {
-  private known = new Map<string, Labels>();
-
-  constructor(private readonly common: Labels) {}
-
-  /** Leaves out the handlers that have not had a message. */
-  label(rows: readonly PatternStatistics[]): LabelledPattern[] {
-    const before = this.known;
-    this.known = new Map();
-    return rows
-      .filter(({ count, errors, open, backlog }) => count + errors + open + backlog > 0)
-      .map(row => {
-        const key = JSON.stringify([row.kind, row.direction, row.pattern, row.queue, row.to]);
-        const sharedLabels = before.get(key) ?? this.labelsOf(row);
-        this.known.set(key, sharedLabels);
-        return { row, sharedLabels };
-      });
-  }
-
-  private labelsOf({ kind, direction, pattern, queue, to }: PatternStatistics): Labels {
-    const labels: Labels = { ...this.common, kind, direction, pattern };
-    if (queue !== undefined) labels.queue = queue;
-    if (to !== undefined) labels.to_service = to;
-    return labels;
-  }
+/** Leaves out the handlers that have not had a message. */
+export function labelPatterns(rows: readonly PatternStatistics[], common: Labels): LabelledPattern[] {
+  return rows
+    .filter(({ count, errors, open, backlog }) => count + errors + open + backlog > 0)
+    .map(row => {
+      const { kind, direction, pattern, queue, to } = row;
+      const sharedLabels: Labels = { ...common, kind, direction, pattern };
+      if (queue !== undefined) sharedLabels.queue = queue;
+      if (to !== undefined) sharedLabels.to_service = to;
+      return { row, sharedLabels };
+    });
 }
 
 function family([name, help, aggregator]: Definition, seriesOf: Family['seriesOf']): Family {
