@@ -10,8 +10,7 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_ON_PROVIDER: {
     cause:
-      'A provider has `@EventPattern()` or `@MessagePattern()` methods. Nest registers handlers only on ' +
-      'controllers. This fails the start, unless the class has `@Controller()`.',
+      'A provider has `@EventPattern()` or `@MessagePattern()` methods. Nest registers handlers only on controllers.',
     remedy: 'Move the methods to a `@Controller()` class that is listed in `controllers`.',
   },
   GWYH_HANDLER_IN_TWO_APPLICATIONS: {
@@ -49,8 +48,7 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_RETRIES_IGNORED: {
     cause:
-      'Retry options are set, but have no effect. Only handlers in a queue group with more than one attempt are ' +
-      'retried. Retry options on a handler without a queue group fail the start.',
+      'Retry options are set, but have no effect. Only handlers in a queue group with more than one attempt are retried.',
     remedy:
       "Give the handler both `queue` and `attempts`. To confirm that the module's retry options should not apply " +
       'to a handler, give it `queue: false`.',

@@ -66,7 +66,6 @@ it.each([
   [{ ...QUEUE, attempts: 2, backoff: { maxMs: NaN } }, /"backoff.maxMs" cannot be NaN/],
   [{ ...QUEUE, attempts: 2, backoff: { initialMs: 9, maxMs: 8 } }, /at least "initialMs", 9/],
   [{ ...QUEUE, attempts: 2, retryIf: false }, /cannot use its "retryIf".*use a function/],
-  [{ backoff: {} }, /"backoff" has no effect without a "queue"/],
 ])('the extras %j fail the start', async (extras, error) => {
   await expect(start([extras, () => fail()])).rejects.toThrow(error);
 });

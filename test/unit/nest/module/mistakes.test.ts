@@ -69,19 +69,21 @@ describe.each([
       ['a factory', [{ provide: 'paid', useFactory: () => new Paid() }]],
       ['a request-scoped class', [{ provide: 'paid', useClass: Paid, scope: Scope.REQUEST }]],
       ['a bound request', [classWith(MessagePattern('sum', GWYH_TRANSPORT))]],
-    ])('only draws a warning if it is a controller, listed as %s', async (_kind, providers) => {
+    ])('draws a warning if it is a controller, listed as %s', async (_kind, providers) => {
       expect(await warningsOf({ providers })).toEqual([
         expect.stringContaining('on providers: Handler.handle(). Move'),
       ]);
     });
 
-    it('fails the start', async () => {
+    it('only draws a warning, because another application may serve the class', async () => {
       @Injectable()
       class Billing {
         @EventPattern('paid')
         book() {}
       }
-      await expect(warningsOf({ providers: [Billing] })).rejects.toThrow('on providers: Billing.book(). Move');
+      expect(await warningsOf({ providers: [Billing] })).toEqual([
+        expect.stringContaining('on providers: Billing.book(). Move'),
+      ]);
     });
 
     it.each([

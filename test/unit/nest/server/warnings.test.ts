@@ -182,7 +182,6 @@ describe.each([
   ['GWYH_HANDLER_OPTION_MISSPELLED', [{ queu: 'mail' }]],
   ['GWYH_HANDLER_OPTION_INVALID', [{ concurrency: 0 }]],
   ['GWYH_HANDLER_OPTION_INVALID', [{ queue: 'mail', attempts: 2, retryIf: true }]],
-  ['GWYH_HANDLER_RETRIES_IGNORED', [{ attempts: 3 }]],
   ['GWYH_HANDLER_ATTEMPTS_DIFFER', [{ queue: 'mail', attempts: 3 }, { queue: 'mail' }]],
 ])('%s, for the extras %j,', (code, extrasList) => {
   const controllers = extrasList.map(extras => on('a', extras));
@@ -197,6 +196,13 @@ describe.each([
     const bound = extrasList.map(extras => handler(EventPattern('a', GWYH_TRANSPORT, extras), () => undefined));
     await expect(start({}, { controllers: bound }, hybrid)).rejects.toThrow(code);
   });
+});
+
+it.each([
+  ['a transport that a script does not connect', { attempts: 3, backoff: 'exponential' }],
+  ['a queue that is not set in this environment', { attempts: 3, queue: undefined }],
+])('retries without a queue group only draw a warning, since they may be for %s', async (_reason, extras) => {
+  expect(await warningsOf({}, on('a', extras))).toEqual([expect.stringContaining('has no effect without a "queue"')]);
 });
 
 describe("the module's retries", () => {
