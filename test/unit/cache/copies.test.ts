@@ -1,6 +1,7 @@
 import { createSecretKey } from 'node:crypto';
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
+import { types } from 'pg';
 import { expect, it } from 'vitest';
 import { startPair } from '../../support/nodes/cache-cluster.js';
 
@@ -14,6 +15,22 @@ class Guarded {
   id = 1;
   set a(_value) {
     throw new Error('A copy must run no setter.');
+  }
+}
+const states = new WeakMap();
+const stateOf = owner => states.get(owner);
+class Handle {
+  read() {
+    return stateOf(this);
+  }
+}
+class Price {
+  currency = 'EUR';
+  constructor(amount) {
+    states.set(this, amount);
+  }
+  get amount() {
+    return states.get(this);
   }
 }
 const SYMBOL = Symbol('field');
@@ -183,8 +200,10 @@ it.each([
     () => ({ rows: [{ price: new Money() }] }),
     'its part ".rows[0].price" is an instance of "Money"',
   ],
-  ['no property', () => new (class Handle {})(), 'it is an instance of "Handle"'],
+  ['no property', () => new Handle(), 'it is an instance of "Handle"'],
+  ['a property and a WeakMap', () => new Price(5), 'it is an instance of "Price"'],
   ['a promise', () => new Set([{ late: Promise.resolve() }]), 'its part "[0].late" is an instance of "Promise"'],
+  ['an iterator', () => new Set([[].values()]), 'its part "[0]" is an instance of "Iterator"'],
   ['a closure', () => ({ total: () => 1 }), 'its part ".total" is a function'],
   ['a getter', () => Object.defineProperty({}, 'lazy', { get: () => expect.unreachable() }), 'it is an object with a'],
   ['a Proxy', () => [new Proxy({}, {})], 'its part "[0]" is a Proxy'],
@@ -201,6 +220,16 @@ it.each([
 
   const shared = await read({ copy: false });
   expect((await read({ copy: false })) === shared).toBe(true);
+});
+
+it.each([
+  ["pg's interval of zero", () => types.getTypeParser(types.builtins.INTERVAL)('00:00:00'), each => each.toPostgres()],
+  ['an embedded entity without values', () => new (class Address {})(), each => each.constructor.name],
+])('%s is cached, although it has no property', async (_name, create, use) => {
+  const { a, warnings } = await startPair();
+  await a.wrap('k', () => ({ part: create() }));
+  const { part } = await a.wrap('k', () => expect.unreachable());
+  expect([use(part), warnings]).toEqual([use(create()), []]);
 });
 
 it('a read can ask for copies in a cache that shares its objects', async () => {
