@@ -19,6 +19,15 @@ class Document {
   }
 }
 
+class Login {
+  constructor(hash) {
+    this.hash = hash;
+  }
+  toJSON() {
+    return {};
+  }
+}
+
 async function start(wrap, { size = 1, useFactory = () => 0 } = {}) {
   const warnings = [];
   const logger = { log() {}, warn: line => warnings.push(line), error: line => warnings.push(line) };
@@ -83,6 +92,23 @@ describe.each([
     };
     expect(await setOnB(new Account())).toStrictEqual(new Account());
     expect(await setOnB(Object.assign(new Account(), { hash: 'new' }))).toBeUndefined();
+  });
+
+  it.each([
+    ['a Set', text => new Set([text])],
+    ['a Map of objects', text => ({ roles: new Map([['a', { text }]]) })],
+    ['a RegExp', text => [new RegExp(text)]],
+    ['a URL in a Set', text => new Set([new URL(`file:///${text}`)])],
+    ['a field that toJSON() omits', text => Object.assign(new Account(), { login: new Login(text) })],
+    ['a field that is not enumerable', text => Object.defineProperty(new Account(), 'salt', { value: text })],
+  ])('drops the copy of another instance that differs only in %s', async (_name, create) => {
+    const { a, b, cluster } = await start(wrap, { size: 2 });
+    const set = (cache, text) => cache.set('k', create(text)).then(() => cluster.settle());
+    await set(a, 'old');
+    await set(b, 'old');
+    expect(await a.get('k')).toStrictEqual(create('old'));
+    await set(b, 'new');
+    expect(await a.get('k')).toBeUndefined();
   });
 
   it('stores what cannot be copied as JSON only if toJSON() decides what it shows', async () => {
