@@ -56,9 +56,7 @@ it.each([
   ['a shared load', (cache, work) => work()],
   ["its transaction's load", (cache, work) => cache.transaction(work)],
 ])('each reader that has joined %s runs its own loader after maxLoadMs', async (_name, enclose) => {
-  const { a } = await startPair();
-  vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
-  onTestFinished(() => vi.useRealTimers());
+  const { a } = await startPair({ maxLoadMs: 100 });
   const values = [];
   void enclose(a, () => {
     void hang(a);
@@ -66,10 +64,9 @@ it.each([
     void hang(a);
     return Promise.all([1, 2].map(async own => values.push(await a.wrap('k', () => own))));
   });
-  await vi.advanceTimersByTimeAsync(59_999);
+  await sleep(1);
   expect(values).toEqual([]);
-  await vi.advanceTimersByTimeAsync(1);
-  expect(values).toEqual([1, 2]);
+  await vi.waitFor(() => expect(values.toSorted()).toEqual([1, 2]));
 });
 
 it.each(['1000h', Infinity])(
@@ -80,3 +77,16 @@ it.each(['1000h', Infinity])(
     expect(await Promise.all([slow, a.wrap('k', () => 'own')])).toEqual(['shared', 'shared']);
   },
 );
+
+it('a test that runs all its fake timers at once does not end the wait for a shared load', async () => {
+  const { a } = await startPair();
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+  onTestFinished(() => vi.useRealTimers());
+  const loader = vi.fn(() => new Promise(resolve => setTimeout(resolve, 100, 'shared')));
+  const reads = Promise.all([a.wrap('k', loader), a.wrap('k', loader)]);
+  await sleep(1);
+  vi.runAllTimers();
+  await sleep(1);
+  expect(loader).toHaveBeenCalledOnce();
+  expect(await reads).toEqual(['shared', 'shared']);
+});
