@@ -270,15 +270,20 @@ describe('work that outlives its transaction', () => {
     expect(await transaction.run(() => a.wrap('changed', () => 'unused'))).toBe('new');
   });
 
-  it('draws a warning if it still loads after a minute', async () => {
-    const { a, network, warnings } = await startPair();
-    const transaction = begin(a);
-    await transaction.commit();
-    await transaction.run(() => read(a, 1));
-    expect(warnings).toEqual([]);
-    network.advance(60_001);
-    await transaction.run(() => read(a, 1));
-    expect(warnings).toEqual([expect.stringContaining('outside transactions')]);
+  it('stores again a second after the end of the outermost transaction', async () => {
+    const { a } = await startPair();
+    vi.useFakeTimers({ toFake: ['performance'] });
+    const outer = begin(a);
+    const inner = outer.run(() => begin(a));
+    const isStoredAfter = async delayMs => {
+      vi.advanceTimersByTime(delayMs);
+      await inner.run(() => read(a, 1));
+      return a.has('k');
+    };
+    await inner.commit();
+    expect(await isStoredAfter(1_000)).toBe(false);
+    await outer.commit();
+    expect([await isStoredAfter(999), await isStoredAfter(2)]).toEqual([false, true]);
   });
 
   it('can confirm an invalidation, and begin a transaction of its own', async () => {
