@@ -82,7 +82,7 @@ it('a test that runs all its fake timers at once does not end the wait for a sha
   const { a } = await startPair();
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
   onTestFinished(() => vi.useRealTimers());
-  const loader = vi.fn(() => new Promise(resolve => setTimeout(resolve, 100, 'shared')));
+  const loader = vi.fn<() => unknown>(() => new Promise(resolve => setTimeout(resolve, 100, 'shared')));
   const reads = Promise.all([a.wrap('k', loader), a.wrap('k', loader)]);
   await sleep(1);
   vi.runAllTimers();
