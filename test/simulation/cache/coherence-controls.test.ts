@@ -46,7 +46,7 @@ const { apply } = LoadingCache.prototype;
 function expireOnly(invalidation) {
   const entries = this.entries.table.select(invalidation).map(slot => [slot, this.entries.table.peek(slot)]);
   apply.call(this, invalidation);
-  for (const [slot, entry] of entries) this.entries.table.set(slot, { ...entry, freshUntil: -Infinity });
+  for (const [slot, entry] of entries) this.entries.table.set(slot, { ...entry, freshUntil: performance.now() });
 }
 
 it.each([
