@@ -67,7 +67,7 @@ it('promtool accepts the metrics, which include all that the alerts use', async 
   writeFileSync(file('metrics'), metrics);
   expect(await run('promtool check metrics < metrics 2>&1')).toBe('');
   for (const name of readFileSync(file('alerts.yaml'), 'utf8').match(/gwyh_(?!cluster|service)\w+/g))
-    expect(metrics).toContain(`\n${name}{`);
+    expect(metrics).toContain(`\n# TYPE ${name} `);
 });
 
 it('promtool accepts the alerts, and each fires when it should', async () => {
