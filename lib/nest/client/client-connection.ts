@@ -16,7 +16,7 @@ export class ClientConnection {
   isConnected = false;
   private current: Attachment | undefined;
   private endStatus: (() => void) | undefined;
-  private ignoreSigterm: (() => void) | undefined;
+  private ignoreSigterm: (() => Promise<void>) | undefined;
 
   /**
    * @param getNode Called on first use, and again after {@link closeNode}.
@@ -71,8 +71,7 @@ export class ClientConnection {
   }
 
   async closeNode(): Promise<void> {
-    this.ignoreSigterm?.();
-    await this.current?.node.close();
+    await Promise.all([this.ignoreSigterm?.(), this.current?.node.close()]);
     this.current = undefined;
   }
 }

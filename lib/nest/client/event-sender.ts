@@ -1,5 +1,6 @@
 import type { ProducerSerializer } from '@nestjs/microservices';
 import { AsyncSubject, type Observable, of } from 'rxjs';
+import { GwyhClosedError } from '../../runtime/index.js';
 import {
   ACCEPTED,
   cutForLog,
@@ -13,6 +14,7 @@ import {
 } from '../../runtime/internal.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
+import { isEndingBySigterm } from '../shutdown/unhandled-sigterm.js';
 import { GwyhRecord } from './gwyh.record.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
@@ -119,6 +121,8 @@ export class EventSender {
       },
       error => {
         this.countFailure(pattern, error, outcome.observed);
+        // The error would crash a script before its earlier events are handed over. The signal ends its wait.
+        if (error instanceof GwyhClosedError && isEndingBySigterm()) return;
         outcome.error(error);
       },
     );

@@ -14,19 +14,22 @@ export interface StopSteps {
 
 const owners = new Set<StopSteps>();
 /** After a signal, the listener is never added again. */
-let state: 'idle' | 'listening' | 'signalled' = 'idle';
+let state: 'idle' | 'listening' | 'leftToOthers' | 'ending' = 'idle';
 
 /**
  * Takes the steps if SIGTERM is about to end the process because nothing else listens for it, and then raises the signal
- * again. Returns a function that undoes this.
+ * again. Returns a function that undoes this. Await it, or the process may exit without noticing a signal.
  */
-export function stopOnUnhandledSigterm(steps: StopSteps): () => void {
+export function stopOnUnhandledSigterm(steps: StopSteps): () => Promise<void> {
   // A test runner ends its workers with SIGTERM, and should not wait for the applications that a test has left open.
-  if (steps.node.clock !== udpNetwork || isTestWorker(process.env)) return () => undefined;
+  if (steps.node.clock !== udpNetwork || isTestWorker(process.env)) return async () => undefined;
   if (state === 'idle') listen();
   owners.add(steps);
-  return () => {
+  return async () => {
     owners.delete(steps);
+    // A signal that came during synchronous work would be lost with the listener. The event loop reads it when it polls,
+    // which it may not do before the first immediate.
+    await new Promise(resolve => setImmediate(() => setImmediate(resolve)));
     if (owners.size === 0 && state === 'listening') stopListening();
   };
 }
@@ -34,6 +37,11 @@ export function stopOnUnhandledSigterm(steps: StopSteps): () => void {
 /** Whether the application or another library listens for SIGTERM. */
 export function hasOtherSigtermListener(): boolean {
   return process.listenerCount('SIGTERM') > Number(state === 'listening');
+}
+
+/** Whether the process will end as soon as its nodes have closed. */
+export function isEndingBySigterm(): boolean {
+  return state === 'ending';
 }
 
 function listen(): void {
@@ -61,8 +69,13 @@ function stayFirst(event: string | symbol): void {
 /** Removes itself, so that other listeners see what they would without it, and a second signal ends the process. */
 function onSigterm(): void {
   stopListening();
-  state = 'signalled';
-  if (!hasOtherSigtermListener()) void stopAll().finally(raiseAgain);
+  state = hasOtherSigtermListener() ? 'leftToOthers' : 'ending';
+  if (state !== 'ending') return;
+  // A script goes on meanwhile, and may finish or fail first.
+  process.once('exit', () => {
+    process.exitCode = SIGTERM_EXIT_CODE;
+  });
+  void stopAll().finally(raiseAgain);
 }
 
 async function stopAll(): Promise<void> {

@@ -75,3 +75,28 @@ describe('SIGTERM without shutdown hooks', () => {
     expect([await ask(), (await fetch(url)).status, seen[0]]).toEqual(['answer', 404, 'own listener ran']);
   });
 });
+
+async function runScript(settings) {
+  const env = { ...process.env, VITEST_WORKER_ID: undefined };
+  const script = new URL('fixtures/script-without-hooks.mjs', import.meta.url);
+  const child = fork(script, [JSON.stringify(settings)], { env, execArgv: [], silent: true });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const [code, signal] = await once(child, 'exit');
+  return signal ?? code;
+}
+
+describe('SIGTERM in a script', () => {
+  it.each([false, true])('ends it if close() follows synchronous work (standalone: %s)', async isStandalone => {
+    expect(await runScript({ work: 'closes', peers: [], isStandalone })).toBe('SIGTERM');
+  });
+
+  it.each([
+    ['emits', 'SIGTERM'],
+    ['broadcasts', 143],
+  ])('ends one that %s in a loop with %s', async (work, end) => {
+    const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], logger: { log() {}, warn() {}, error() {} } });
+    onTestFinished(() => node.close());
+    await node.start();
+    expect(await runScript({ work, peers: [`127.0.0.1:${node.address.port}`] })).toBe(end);
+  });
+});
