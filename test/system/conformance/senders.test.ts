@@ -55,13 +55,16 @@ describe.each(NAMES)('a sender on %s', name => {
   it('has delivered its event or job if it exits right after an awaited emit', async () => {
     const { client, runs } = await start(name);
     const expected = [];
-    for (const pattern of ['cache.invalidate', 'mail.send']) {
-      for (const delayMs of [0, 100, 1_500]) {
-        const settings = JSON.stringify({ transport: client.transport, options: client.options, pattern, delayMs });
-        const script = fork(new URL('script.mjs', import.meta.url), [settings], { execArgv: [], silent: true });
-        expect(await once(script, 'exit')).toEqual([0, null]);
-        expected.push(`${pattern} ${delayMs}`);
-      }
+    const scripts = ['cache.invalidate', 'mail.send'].flatMap(pattern =>
+      [0, 100, 1_500].map(delayMs => ({ pattern, delayMs })),
+    );
+    // Only the first emit waits for the join. A later job must wait for its worker by itself.
+    scripts.push({ earlier: 'import.started', pattern: 'mail.send', delayMs: 200 });
+    for (const each of scripts) {
+      const settings = JSON.stringify({ transport: client.transport, options: client.options, ...each });
+      const script = fork(new URL('script.mjs', import.meta.url), [settings], { execArgv: [], silent: true });
+      expect(await once(script, 'exit')).toEqual([0, null]);
+      expected.push(`${each.pattern} ${each.delayMs}`);
     }
     await expect.poll(() => runs.toSorted(), PATIENT).toEqual(expected);
   });
