@@ -56,7 +56,9 @@ it.each([
   ['a shared load', (cache, work) => work()],
   ["its transaction's load", (cache, work) => cache.transaction(work)],
 ])('each reader that has joined %s runs its own loader after maxLoadMs', async (_name, enclose) => {
-  const { a } = await startPair({ maxLoadMs: 100 });
+  const { a } = await startPair();
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+  onTestFinished(() => vi.useRealTimers());
   const values = [];
   void enclose(a, () => {
     void hang(a);
@@ -64,9 +66,12 @@ it.each([
     void hang(a);
     return Promise.all([1, 2].map(async own => values.push(await a.wrap('k', () => own))));
   });
+  await vi.advanceTimersByTimeAsync(59_999);
   await sleep(1);
   expect(values).toEqual([]);
-  await vi.waitFor(() => expect(values.toSorted()).toEqual([1, 2]));
+  await vi.advanceTimersByTimeAsync(1);
+  await sleep(10);
+  expect(values).toEqual([1, 2]);
 });
 
 it.each(['1000h', Infinity])(
