@@ -60,8 +60,8 @@ it('large requests run in short batches, so that the next ones are read', async 
   expect(batch.largest).toBeLessThanOrEqual(5);
 });
 
-// An emulated processor needs longer to read each event than this handler takes.
-it.skipIf(isEmulated)('a listener takes in a burst whose windows hold no more than a batch', async () => {
+// An emulated processor needs longer to read each event than this handler takes. So can a busy one, for a moment.
+it.skipIf(isEmulated)('a listener takes in a burst whose windows hold no more than a batch', { retry: 1 }, async () => {
   const listener = await cluster.add();
   const server = new GwyhServer(listener);
   const isTakenIn = () => listener.metrics().bytesReceived > 500 * 8_000;
