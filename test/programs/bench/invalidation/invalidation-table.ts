@@ -44,7 +44,7 @@ export const INVALIDATION_HEAD = ['Contender', 'p50, ms', 'p99, ms', 'CPU, ms', 
 export const HIT_HEAD = ['Cache', 'CPU per hit, µs', 'Ratio to lru-cache'];
 export const DELAYED_HEAD = [`With a delay of ${DELAY_MS} ms`, 'p50, ms', 'p99, ms', 'Lost'];
 export const NEST_HIT_HEAD = ['A hit through', 'A small object, µs', `A list of ${LIST_ROWS} of them, µs`];
-export const ROW_HIT_HEAD = ['CPU per hit, µs', ...ROW_COUNTS.map(rows => `${rows.toLocaleString('en')} row(s)`)];
+export const ROW_HIT_HEAD = ['CPU per hit, µs', ...ROW_COUNTS.map(rows => `Rows: ${rows.toLocaleString('en')}`)];
 export const SIZE_HEAD = ['Entries', 'Hit, µs', 'Miss, µs', 'Invalidation, µs', 'Longest pause, ms'];
 
 export const INVALIDATION_LOAD = `Each of ${REPLICAS} replicas caches the same keys, and invalidates ${PER_SECOND} of them a second.`;

@@ -21,7 +21,7 @@ export function judge(result: InvalidationResult): Verdict[] {
     ...medianAtMost('hit', 'CPU, gwyh / lru-cache', hitRatiosOf(result, 'gwyh'), 1.5),
     ...ROW_COUNTS.flatMap(rows =>
       (['gwyh', 'decorator'] as const).flatMap(cache =>
-        medianAtMost(`hit of ${rows} row(s)`, `CPU, ${cache} / bentocache`, rowRatiosOf(result, rows, cache), 0.5),
+        medianAtMost(`hit of Rows: ${rows}`, `CPU, ${cache} / bentocache`, rowRatiosOf(result, rows, cache), 0.5),
       ),
     ),
     ...medianAtMost('with a delay', 'p50, gwyh / Redis transport', ratiosOf(withDelay(result), 'redis', 'p50Ms'), 0.8),
