@@ -44,9 +44,11 @@ async function check({ CacheModule, CACHE_MANAGER }) {
     }
     await caches[3].del('list');
     // No shared store stands behind this one, so a value that is loaded right after a change stays.
-    await caches[1].wrap('list', async () => 'new');
+    await caches[0].del('item');
+    await cluster.network.run(100);
+    await caches[1].wrap('item', async () => 'new');
     await cluster.network.run(5_000);
-    assert.equal(await caches[1].get('list'), 'new');
+    assert.equal(await caches[1].get('item'), 'new');
     assert.deepEqual(warnings, []);
   } finally {
     await cluster.close();
