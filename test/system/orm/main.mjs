@@ -12,7 +12,7 @@ import { startInstances } from './instances.mjs';
 import { startMongoDb } from './mongodb.mjs';
 import { startPostgres } from './postgres.mjs';
 import { PROJECTS } from './projects.mjs';
-import { DEPLOY } from './scenarios.mjs';
+import { DEPLOY, MIKRO_ORM } from './scenarios.mjs';
 import { checkUnitTests } from './unit-tests.mjs';
 
 const { values, positionals } = parseArgs({
@@ -97,7 +97,10 @@ async function checkApp(main, scenarios, { env, sql }) {
     }
     for (const way of ways) for (const scenario of inTransaction) await check(scenario, { ...context, way });
     if (scenarios.some(each => each.needsDefaults)) await check(DEPLOY, context);
-    for (const { log } of instances) assert.deepEqual(warningsIn(log), []);
+    // The bank tries to cache entities, and those of MikroORM cannot be copied.
+    const isExpected = line => scenarios === MIKRO_ORM && line.includes('reason: uncopyable');
+    const warnings = instances.flatMap(({ log }) => warningsIn(log)).filter(line => !isExpected(line));
+    assert.deepEqual(warnings, []);
   } finally {
     await Promise.all(instances.map(each => each.stop()));
   }

@@ -52,7 +52,7 @@ export const PROJECTS = {
   },
   drizzle: { packages: { ...NEST, 'drizzle-orm': '0.45.4' }, apps: { drizzle: BANK, 'drizzle-books': BOOKS } },
   'mikro-orm-6': {
-    packages: mikroOrm('6.6.19', '6.1.2'),
+    packages: mikroOrm('6.6.17', '6.1.2'),
     apps: { 'mikro-orm-6': MIKRO_ORM, 'mikro-orm-books': BOOKS },
   },
   'mikro-orm-7': {

@@ -238,10 +238,10 @@ export const TYPEORM_BANK = [...BANK, ...UNFOLLOWED, rightAtReply('a subscriber'
 
 /** The limits that the documentation states for MikroORM, and their remedies. */
 const IDENTITY_MAP = [
-  { options: {}, isOld: true, isShared: true },
-  { options: { refresh: true }, isOld: false, isShared: true },
-  { options: { disableIdentityMap: true }, isOld: false, isShared: false },
-].flatMap(({ options, isOld, isShared }) => [
+  { options: {}, isOld: true },
+  { options: { refresh: true }, isOld: false },
+  { options: { disableIdentityMap: true }, isOld: false },
+].flatMap(({ options, isOld }) => [
   {
     title: `a loader with ${JSON.stringify(options)} caches ${isOld ? "its request's old entity" : 'the current row'}`,
     async run({ a, b, sql }) {
@@ -250,15 +250,15 @@ const IDENTITY_MAP = [
         await b.call('accounts/update', id, 5);
         await b.call('probe/settle');
       });
-      assert.equal(await a.call('accounts/balance', id), isOld ? 100 : 5);
+      assert.equal((await a.call('mikroOrm/findOne', id, options)).balance, isOld ? 100 : 5);
     },
   },
   {
-    title: `a loader with ${JSON.stringify(options)} ${isShared ? 'shares' : 'hides'} what its request changes later`,
+    title: `a loader with ${JSON.stringify(options)} hides what its request changes later`,
     async run({ a, sql }) {
       const id = await createAccount(sql);
       await a.whilePaused([a.call('mikroOrm/changeAfterFind', id, options)], async () => {
-        assert.equal(await a.call('accounts/balance', id), isShared ? -1 : 100);
+        assert.equal((await a.call('mikroOrm/findOne', id, options)).balance, 100);
       });
     },
   },

@@ -1,5 +1,5 @@
 import { MikroOrmModule } from '@mikro-orm/nestjs';
-import { EntityManager, EntitySchema, IsolationLevel, PostgreSqlDriver } from '@mikro-orm/postgresql';
+import { EntityManager, EntitySchema, IsolationLevel, PostgreSqlDriver, wrap } from '@mikro-orm/postgresql';
 import { Injectable } from '@nestjs/common';
 import { GwyhCached, GwyhInvalidates } from 'nestjs-gwyh/cache';
 import { serveBank } from '../bank';
@@ -25,8 +25,8 @@ class MikroOrmService {
   ) {}
 
   @GwyhCached({ key: (id: number) => `account:${id}` })
-  findOne(id: number, options: object) {
-    return this.em.findOneOrFail(Account, id, options);
+  async findOne(id: number, options: object) {
+    return wrap(await this.em.findOneOrFail(Account, id, options)).toObject();
   }
 
   async findAfterOwnQuery(id: number, options: object) {
