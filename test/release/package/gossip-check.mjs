@@ -12,7 +12,7 @@ const PATIENCE_MS = 60_000;
 /** How long a second copy of the event is waited for: that none comes can only be waited for. */
 const LATE_COPIES_MS = 1_000;
 
-/** Runs two processes of the application, has one of them emit, and throws unless the other handled that exactly once. */
+/** Runs two processes of the application, has one of them emit, and throws unless each handled that exactly once. */
 export async function checkGossip(directory, socket) {
   const keys = `hex:${randomBytes(32).toString('hex')}`;
   // Any free port, and a key of our own: whoever else gossips on this machine stays out of this.
@@ -28,9 +28,10 @@ export async function checkGossip(directory, socket) {
   await delay(LATE_COPIES_MS);
 
   await Promise.all([listener.leave(), emitter.leave()]);
-  const counts = [listener, emitter].map(({ output }) => output.split('\n').filter(line => line === HANDLED).length);
-  if (counts[0] !== 1) throw new Error(`the handler ran ${counts[0]} times for one event.\n${listener.output}`);
-  if (counts[1] !== 0) throw new Error(`the event came back to the process that emitted it.\n${emitter.output}`);
+  for (const { output } of [listener, emitter]) {
+    const count = output.split('\n').filter(line => line === HANDLED).length;
+    if (count !== 1) throw new Error(`the handler ran ${count} times for one event.\n${output}`);
+  }
 }
 
 class Process {
