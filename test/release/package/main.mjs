@@ -114,7 +114,8 @@ async function checkMatrix(tarball, example) {
   console.log('The same with optional dependencies, still without install scripts');
   await install(oldest, ['--ignore-scripts']);
   await check(oldest);
-  await install(oldest, ['--save-exact', ...specifiers(OLDEST.peers.optional)]);
+  // @nestjs/throttler needs a newer reflect-metadata than this package does.
+  await install(oldest, ['--save-exact', 'reflect-metadata@0.1.13', ...specifiers(OLDEST.peers.optional)]);
   await checkPeers(oldest);
 
   console.log("The same after README.md's install line, which updates Nest");
