@@ -38,7 +38,8 @@ export async function checkForm<Orm>(node: GwyhNode, orm: Orm, name: string, for
     if (save === undefined) return;
     second.title = name;
     assert.equal(await save(second, orm), name);
-    if (remedy === undefined) assert.notEqual(((await cache.wrap('result', () => load(orm))) as any).title, name);
+    if (remedy === undefined)
+      assert.notEqual(((await cache.wrap('result', () => load(orm))) as { title: string }).title, name);
   } finally {
     cache.close();
   }
