@@ -1,5 +1,6 @@
 import type { GwyhNode } from '../index.js';
-import { logOf, LogThrottle, type WarningCode } from '../runtime/internal.js';
+import { logOf } from '../runtime/internal.js';
+import { LogThrottle, type WarningCode } from '../shared/index.js';
 
 const INTERVAL_MS = 10_000;
 

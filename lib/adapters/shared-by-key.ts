@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { GwyhArgumentError, type GwyhNode, GwyhOptionsError } from '../index.js';
-import { identityOf } from '../runtime/internal.js';
+import { identityOf } from '../shared/index.js';
 
 /** Keeps one user of a channel per node and key, for as long as the node exists. */
 export class SharedByKey<T> {

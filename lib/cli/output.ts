@@ -1,6 +1,6 @@
 import { createWriteStream } from 'node:fs';
 import type { Writable } from 'node:stream';
-import { escapeControls } from '../runtime/internal.js';
+import { escapeControls } from '../shared/index.js';
 
 /**
  * Outside Windows, Node.js writes to a terminal synchronously. A slow or paused one would stall the node, which the

@@ -2,7 +2,7 @@ import { context, SpanKind, type Tracer } from '@opentelemetry/api';
 import { defer, type Observable } from 'rxjs';
 import { tap } from 'rxjs/operators';
 import { type GwyhClientProxy, GwyhRecord, type GwyhSendAllOptions, type GwyhSendOptions } from '../index.js';
-import { maskKey } from '../runtime/internal.js';
+import { maskKey } from '../shared/index.js';
 import { MessagingSpan } from './messaging-span.js';
 
 export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {

@@ -1,6 +1,7 @@
 import { type Span, SpanStatusCode, type Tracer } from '@opentelemetry/api';
 import type { GwyhNode } from '../runtime/index.js';
-import { maskKey, toolInternalsOf } from '../runtime/internal.js';
+import { toolInternalsOf } from '../runtime/internal.js';
+import { maskKey } from '../shared/index.js';
 
 /** Covers every `GwyhCache` of the node, also those that are created later. */
 export function traceLoads(node: GwyhNode, tracer: Tracer): void {

@@ -11,7 +11,7 @@ import {
 } from '@opentelemetry/api';
 import { Observable } from 'rxjs';
 import { finalize, takeWhile, tap } from 'rxjs/operators';
-import { hideSecrets } from '../runtime/internal.js';
+import { hideSecrets } from '../shared/index.js';
 
 /** A span that follows OpenTelemetry's messaging conventions. */
 export class MessagingSpan {

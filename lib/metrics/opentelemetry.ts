@@ -1,10 +1,10 @@
 /** Entry point `nestjs-gwyh/opentelemetry`, which needs `@opentelemetry/api`. */
 import { trace, type TracerProvider } from '@opentelemetry/api';
 import { type GwyhClientProxy, GwyhArgumentError, type GwyhNode, type GwyhServer } from '../index.js';
+import { identityOf } from '../shared/index.js';
 import { traceClient } from './client-spans.js';
 import { traceLoads } from './load-spans.js';
 import { traceServer } from './server-spans.js';
-import { identityOf } from '../runtime/internal.js';
 
 /**
  * Options of `traceGwyh()`.

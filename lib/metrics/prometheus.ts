@@ -1,8 +1,8 @@
 /** Entry point `nestjs-gwyh/prometheus`, for `@prometheus-io/client` or `prom-client`. It does not load Nest. */
 import { GwyhArgumentError, GwyhOptionsError } from '../runtime/index.js';
+import { identityOf } from '../shared/index.js';
 import globalRegistries from './global-registries.cjs';
 import { Collector, type GwyhMetricSources, type MetricRegistry } from './prometheus-collector.js';
-import { identityOf } from '../runtime/internal.js';
 
 export type { GwyhMetricSources, MetricRegistry } from './prometheus-collector.js';
 

@@ -2,7 +2,8 @@ import type { MessageHandler } from '@nestjs/microservices';
 import { context, propagation, ROOT_CONTEXT, SpanKind, type Tracer } from '@opentelemetry/api';
 import { isObservable } from 'rxjs';
 import { GwyhContext, GwyhRequestContext, type GwyhServer } from '../index.js';
-import { maskKey, parseQueue } from '../runtime/internal.js';
+import { parseQueue } from '../runtime/internal.js';
+import { maskKey } from '../shared/index.js';
 import { MessagingSpan } from './messaging-span.js';
 
 interface Route {

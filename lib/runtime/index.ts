@@ -12,7 +12,7 @@ export {
   GwyhNotReadyError,
   GwyhOptionsError,
   GwyhQueueFullError,
-} from './base/errors.js';
+} from '../shared/index.js';
 export type {
   GwyhNodeOptions,
   GwyhNodeOptionsInput,
@@ -37,7 +37,7 @@ export type {
   OffloadState,
   SocketErrorListener,
 } from './network/datagram-network.js';
-export type { GwyhLogger } from './base/logger.js';
+export type { GwyhLogger } from '../shared/index.js';
 export type { GwyhMetrics, GwyhNodeMetricName } from './monitoring/statistics/node-metrics.js';
 export type { GwyhChannel, GwyhChannelOptions } from './messaging/channels/channel.js';
 export { optionParsers, type ParsedOptions, parseOptions } from './config/library-options.js';
@@ -64,7 +64,7 @@ export type {
   RequestOptions,
   ServeOptions,
 } from './messaging/request-types.js';
-export { matchesPattern } from './base/wildcards.js';
+export { matchesPattern } from '../shared/index.js';
 export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './monitoring/statistics/statistics-types.js';
 export type {
   AvoidedMember,
@@ -74,7 +74,7 @@ export type {
   PatternStatistics,
 } from './monitoring/statistics/statistics-types.js';
 export { GwyhInspector } from './gwyh-inspector.js';
-export { UNKNOWN_SERVICE } from './base/reserved-names.js';
+export { UNKNOWN_SERVICE } from '../shared/index.js';
 export type { CacheStatus } from './requests/status/cache-status.js';
 export type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './requests/status/status-types.js';
 export { GWYH_VISITOR, isVisitor } from './members/visitor.js';

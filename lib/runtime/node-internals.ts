@@ -1,5 +1,4 @@
-import type { Log } from './base/log.js';
-import type { GwyhLogger } from './base/logger.js';
+import type { GwyhLogger, Log } from '../shared/index.js';
 import type { GwyhNode } from './gwyh-node.js';
 import {
   type CacheInternals,

@@ -1,4 +1,4 @@
-import type { WarningCode } from '../runtime/internal.js';
+import type { WarningCode } from '../shared/index.js';
 import { ADAPTER_WARNINGS } from './adapter.js';
 import { CACHE_WARNINGS } from './cache.js';
 import { CLUSTER_WARNINGS } from './cluster.js';

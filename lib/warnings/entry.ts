@@ -1,4 +1,4 @@
-import type { WarningCode } from '../runtime/internal.js';
+import type { WarningCode } from '../shared/index.js';
 
 /** The texts are Markdown without links, because `doctor` prints them too. */
 export interface WarningEntry {

@@ -1,5 +1,5 @@
 import { decodeEvent, decodeEventPattern, encodeEvent, type GwyhChannel, type GwyhNode } from '../../index.js';
-import { describeThrown } from '../../runtime/internal.js';
+import { describeThrown } from '../../shared/index.js';
 import { ErrorLog } from '../error-log.js';
 import { compileGlob } from './glob.js';
 

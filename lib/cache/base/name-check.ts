@@ -1,4 +1,4 @@
-import { type Log, LogThrottle } from '../../runtime/internal.js';
+import { type Log, LogThrottle } from '../../shared/index.js';
 import { quoteKey } from './invalidation.js';
 import { prefixOf } from './key-prefix.js';
 

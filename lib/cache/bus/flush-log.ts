@@ -1,5 +1,6 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { cacheInternalsOf, type Log, logOf, LogThrottle } from '../../runtime/internal.js';
+import { cacheInternalsOf, logOf } from '../../runtime/internal.js';
+import { type Log, LogThrottle } from '../../shared/index.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 const CAUSES = {

@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { LogThrottle, maskKey, type WarningCode } from '../../runtime/internal.js';
+import { LogThrottle, maskKey, type WarningCode } from '../../shared/index.js';
 import { parseId } from '../base/cache-name.js';
 import type { CommonSettings } from '../base/cache-options.js';
 import { quoteKey, type CacheTopic } from '../base/invalidation.js';

@@ -1,5 +1,5 @@
 import type { CacheStatus } from '../../runtime/index.js';
-import { maskKey } from '../../runtime/internal.js';
+import { maskKey } from '../../shared/index.js';
 import { type CacheName, parseId, targetsOf } from '../base/cache-name.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 import type { EntryFacts, Subscriber } from './subscriber.js';

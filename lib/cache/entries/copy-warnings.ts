@@ -1,4 +1,4 @@
-import { type Log, LogThrottle } from '../../runtime/internal.js';
+import { type Log, LogThrottle } from '../../shared/index.js';
 import { describeDifference, findDifference, isObject } from '../base/difference.js';
 import { quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';

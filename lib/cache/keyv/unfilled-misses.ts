@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import type { Log } from '../../runtime/internal.js';
+import type { Log } from '../../shared/index.js';
 import { quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 

@@ -1,5 +1,5 @@
 import { GwyhError } from '../../runtime/index.js';
-import { noteSetup, optionsProviders } from '../../runtime/internal.js';
+import { noteSetup, optionsProviders } from '../../shared/index.js';
 import { isOptionsDependency } from './options-dependencies.js';
 import { GwyhCache } from '../api/gwyh-cache.js';
 import { isWithoutCache } from './without-cache.js';

@@ -1,4 +1,4 @@
-import { type OptionsProvider, takeOptionsProviders } from '../../runtime/internal.js';
+import { type OptionsProvider, takeOptionsProviders } from '../../shared/index.js';
 
 /** The parts of Nest's dynamic modules and custom providers that lead to other providers. */
 interface Definition {

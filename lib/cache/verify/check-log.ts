@@ -1,4 +1,4 @@
-import { maskKey } from '../../runtime/internal.js';
+import { maskKey } from '../../shared/index.js';
 import { parseId } from '../base/cache-name.js';
 import { CHECK_RESULTS, type CheckResult } from '../base/check-counts.js';
 import { prefixOf } from '../base/key-prefix.js';

@@ -1,4 +1,4 @@
-import type { HandlerEnding } from '../../runtime/internal.js';
+import type { HandlerEnding } from '../../shared/index.js';
 import type { InvalidateSettings } from '../base/cache-options.js';
 import { asFollowed, type Invalidation } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';

@@ -1,4 +1,4 @@
-import { type Log, LogThrottle } from '../../runtime/internal.js';
+import { type Log, LogThrottle } from '../../shared/index.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 import { keyTag, tagsCoveredBy } from '../entries/dependencies.js';

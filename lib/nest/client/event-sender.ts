@@ -3,15 +3,11 @@ import { AsyncSubject, type Observable, of } from 'rxjs';
 import { GwyhClosedError } from '../../runtime/index.js';
 import {
   ACCEPTED,
-  cutForLog,
-  describeValue,
   type EmitOptions as NodeEmitOptions,
   GwyhDeliveryError,
-  isPromise,
-  type Log,
   type ServiceTarget,
-  ThrottledWarning,
 } from '../../runtime/internal.js';
+import { cutForLog, describeValue, isPromise, type Log, ThrottledWarning } from '../../shared/index.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { isEndingBySigterm } from '../shutdown/unhandled-sigterm.js';

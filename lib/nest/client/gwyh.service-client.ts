@@ -1,14 +1,8 @@
 import { ClientProxy } from '@nestjs/microservices';
 import { defer, lastValueFrom, type Observable, type ReplaySubject } from 'rxjs';
-import {
-  boolean,
-  isSequence,
-  parseOptions,
-  parseService,
-  type ServiceTarget,
-  timeout,
-} from '../../runtime/internal.js';
+import { boolean, parseOptions, parseService, type ServiceTarget, timeout } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
+import { isSequence } from '../../shared/index.js';
 import type { GwyhEvents, GwyhStatus } from '../monitoring/gwyh.events.js';
 import { GwyhRecord } from './gwyh.record.js';
 import { mergeMetadata, type Packet } from './message-encoder.js';

@@ -1,9 +1,10 @@
 import type { ProducerSerializer, ReadPacket } from '@nestjs/microservices';
+import { isPromise, isSequence } from '../../shared/index.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 import type { PayloadEncoder } from '../codec/payload-encoder.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import type { ClientConnection } from './client-connection.js';
-import { isPromise, isSequence, parseOrderingKey } from '../../runtime/internal.js';
+import { parseOrderingKey } from '../../runtime/internal.js';
 import { withOrderingKey } from '../codec/ordering-key-header.js';
 import { GwyhRecord } from './gwyh.record.js';
 import type { EncodedRequest, GwyhSendOptions } from './request-calls.js';

@@ -1,4 +1,4 @@
-import { describeValue, GwyhArgumentError, GwyhMessageTooLargeError } from '../../runtime/internal.js';
+import { describeValue, GwyhArgumentError, GwyhMessageTooLargeError } from '../../shared/index.js';
 import { EventProblem, EventTooLarge } from './event-problems.js';
 import { EventReader } from './event-reader.js';
 import { isError, tagOf } from './event-types.js';

@@ -1,4 +1,4 @@
-import { maskProperty } from '../../runtime/internal.js';
+import { maskProperty } from '../../shared/index.js';
 
 /**
  * Thrown by the writer for a value that cannot be sent. Containers add themselves while the stack unwinds, so the path

@@ -1,4 +1,5 @@
-import { isSequence, ORDERING_KEY_HEADER } from '../../runtime/internal.js';
+import { ORDERING_KEY_HEADER } from '../../runtime/internal.js';
+import { isSequence } from '../../shared/index.js';
 import type { EventMetadata } from './event-codec.js';
 
 /** Makes the key the last header. Leaves a sequence for the encoder to refuse. */

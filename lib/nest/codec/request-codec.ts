@@ -1,6 +1,6 @@
 import { readPattern, readReplyData, writeEvent } from './event-codec.js';
 
-export { NEST_NAMESPACE as NAMESPACE } from '../../runtime/internal.js';
+export { NEST_NAMESPACE as NAMESPACE } from '../../shared/index.js';
 
 // A request is encoded like an event. So is a reply, with one of these in place of the pattern.
 export const VALUE = 'reply';

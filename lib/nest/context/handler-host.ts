@@ -1,5 +1,5 @@
 import type { ConsumerDeserializer } from '@nestjs/microservices';
-import type { Log } from '../../runtime/internal.js';
+import type { Log } from '../../shared/index.js';
 import type { GwyhContext } from './gwyh.context.js';
 
 /** What the handlers of events, queue groups and requests need from their server. */

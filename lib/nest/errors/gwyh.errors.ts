@@ -1,4 +1,4 @@
-import { describeValue, GwyhError } from '../../runtime/internal.js';
+import { describeValue, GwyhError } from '../../shared/index.js';
 
 /**
  * `emit()` or `send()` was given a value that cannot be encoded, such as a circular reference, or a function with

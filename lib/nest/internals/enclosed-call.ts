@@ -1,5 +1,5 @@
 import { isObservable, Observable } from 'rxjs';
-import type { HandlerEnclosure, HandlerEnding } from '../../runtime/internal.js';
+import type { HandlerEnclosure, HandlerEnding } from '../../shared/index.js';
 
 /** Runs the pipes and the controller's method. */
 export type CallHandler = () => Promise<unknown>;

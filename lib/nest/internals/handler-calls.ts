@@ -1,7 +1,7 @@
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
+import type { BeginEnclosure } from '../../shared/index.js';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
 import { type CallHandler, EnclosedCall } from './enclosed-call.js';
-import type { BeginEnclosure } from '../../runtime/internal.js';
 
 export interface HandlerObserver {
   /** Called after the guards. `intercept` wraps a call in the interceptors, and its result must be returned. */

@@ -1,5 +1,5 @@
 import { Module, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
-import type { Log } from '../../runtime/internal.js';
+import type { Log } from '../../shared/index.js';
 
 /** Stands for the application's own modules, to show whether Nest has followed `setHookOrder()`. */
 @Module({})

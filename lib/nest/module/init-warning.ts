@@ -1,4 +1,4 @@
-import type { Log } from '../../runtime/internal.js';
+import type { Log } from '../../shared/index.js';
 
 /** Holds no application, since tests create many that they never initialise. */
 const pending = new Set<{ logger: Log }>();

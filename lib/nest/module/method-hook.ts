@@ -1,6 +1,6 @@
 import { SetMetadata } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { type Log, runInCleanContext } from '../../runtime/internal.js';
+import { type Log, runInCleanContext } from '../../shared/index.js';
 import { requestScoped, singletons } from '../internals/container.js';
 import { describeHandlerError } from '../server/errors/handler-errors.js';
 

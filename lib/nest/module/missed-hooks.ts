@@ -1,6 +1,7 @@
 import type { ModulesContainer } from '@nestjs/core';
-import { type Log, mergeMissed } from '../../runtime/internal.js';
+import { mergeMissed } from '../../runtime/internal.js';
 import type { GwyhNode, MissedInfo } from '../../runtime/index.js';
+import type { Log } from '../../shared/index.js';
 import { ON_MISSED } from './on-gwyh-missed.decorator.js';
 
 /** Calls the application's `@OnGwyhMissed()` methods. Holds notifications until the application has started. */

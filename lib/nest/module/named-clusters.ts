@@ -1,5 +1,5 @@
 import { Inject, type Type } from '@nestjs/common';
-import { GwyhOptionsError } from '../../runtime/internal.js';
+import { GwyhOptionsError } from '../../shared/index.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 
 /**

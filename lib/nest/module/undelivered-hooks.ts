@@ -2,7 +2,6 @@ import type { ModulesContainer } from '@nestjs/core';
 import {
   groupEventId,
   InFlight,
-  type Log,
   logOf,
   type Loss,
   nodeScope,
@@ -10,6 +9,7 @@ import {
   transportInternalsOf,
 } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
+import type { Log } from '../../shared/index.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutOrderingKey } from '../codec/ordering-key-header.js';
 import { DEFAULT_GRACE_PERIOD_MS } from '../options/gwyh.constants.js';

@@ -5,9 +5,9 @@ import {
   DEFAULT_BACKOFF,
   type Environment,
   findValue,
-  GwyhOptionsError,
   readOptions,
 } from '../../runtime/internal.js';
+import { GwyhOptionsError } from '../../shared/index.js';
 
 /** The `backoff` of a module or server, from its options and variables. Undefined if neither sets it. */
 export function resolveBackoff({ backoff }: { backoff?: unknown }, environment: Environment): Backoff | undefined {

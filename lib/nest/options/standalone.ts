@@ -1,13 +1,6 @@
-import {
-  createNode,
-  fallbackScopes,
-  GwyhOptionsError,
-  isUnset,
-  nodeScope,
-  REDACTED,
-  resolveSettings,
-} from '../../runtime/internal.js';
+import { createNode, fallbackScopes, isUnset, nodeScope, resolveSettings } from '../../runtime/internal.js';
 import type { GwyhNode } from '../../runtime/index.js';
+import { GwyhOptionsError, REDACTED } from '../../shared/index.js';
 import { type GwyhModuleOptionsInput, type ModuleSettings, resolveModuleSettings } from './gwyh.module-options.js';
 
 /**

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
-import { describeValue, GwyhArgumentError, isTypoOf, type Log, type WarningCode } from '../../runtime/internal.js';
+import { isTypoOf } from '../../runtime/internal.js';
+import { describeValue, GwyhArgumentError, type Log, type WarningCode } from '../../shared/index.js';
 import { type MistakeLog, RETRY_EXTRAS, type Retries } from './events/retries.js';
 import type { HandlerRegistration } from './handler-registration.js';
 import { listPatterns } from './list-patterns.js';

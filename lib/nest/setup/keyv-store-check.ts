@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import type { ModulesContainer } from '@nestjs/core';
-import { hasMembers, KEYV_STORE, ownValue } from '../../runtime/internal.js';
+import { hasMembers, KEYV_STORE, ownValue } from '../../shared/index.js';
 import { firstDependencies } from '../internals/container.js';
 
 /** The classes of `cacheable`, Keyv 6 and `lru-cache` that are no `Map`. */

@@ -1,4 +1,4 @@
-import type { Log } from '../../runtime/internal.js';
+import type { Log } from '../../shared/index.js';
 import { hasOtherSigtermListener } from '../shutdown/unhandled-sigterm.js';
 
 /** How long after `listen()` an application may still enable its shutdown hooks, ms. */

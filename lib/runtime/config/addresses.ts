@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { decodeEndpoint, encodeEndpoint, type Endpoint } from '../../engine/index.js';
+import { GwyhOptionsError } from '../../shared/index.js';
 import type { Seed } from '../network/discovery/seed-provider.js';
 import { listSrv } from '../network/discovery/srv-provider.js';
-import { GwyhOptionsError } from '../base/errors.js';
 import { type HostPort, parseHostPort } from '../network/host-port.js';
 import { parseJsonArray, unquote } from './spelling.js';
 

@@ -1,7 +1,6 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
-import { GwyhOptionsError } from '../base/errors.js';
-import { fitsBytes } from '../base/text-size.js';
+import { fitsBytes, GwyhOptionsError } from '../../shared/index.js';
 import { unquote } from './spelling.js';
 
 /** The longest name that npm allows. */

@@ -1,8 +1,6 @@
 import { createHash } from 'node:crypto';
 import { Keyring, passphraseSalt, sodium } from '../../engine/index.js';
-import { GwyhOptionsError, REDACTED } from '../base/errors.js';
-import type { Log } from '../base/log.js';
-import { consoleLogger } from '../base/logger.js';
+import { consoleLogger, GwyhOptionsError, type Log, REDACTED } from '../../shared/index.js';
 
 export const KEY_FIX =
   'Make a key with "npx nestjs-gwyh keygen", or use "hex:" with the output of "openssl rand -hex 32".';

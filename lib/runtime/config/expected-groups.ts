@@ -1,5 +1,4 @@
-import { GwyhOptionsError } from '../base/errors.js';
-import { parseJson } from '../base/parse-json.js';
+import { GwyhOptionsError, parseJson } from '../../shared/index.js';
 import { parseService } from './application.js';
 import { parseQueue } from './queue.js';
 import { integer, MILLISECONDS } from './scalars.js';

@@ -1,6 +1,6 @@
 import type { Strategy } from '../../engine/index.js';
+import type { GwyhLogger } from '../../shared/index.js';
 import type { DatagramNetwork } from '../network/datagram-network.js';
-import type { GwyhLogger } from '../base/logger.js';
 import type { Tags } from './tags.js';
 
 /**

@@ -1,5 +1,4 @@
-import { GwyhOptionsError } from '../base/errors.js';
-import { isSequence } from '../base/is-sequence.js';
+import { GwyhOptionsError, isSequence } from '../../shared/index.js';
 import { unknownOptionError } from './option-reader.js';
 import { boolean, delay, integer, lifetime, type OptionParser, timeout } from './scalars.js';
 import { isUnset } from './spelling.js';

@@ -1,6 +1,4 @@
-import { describeValue, GwyhOptionsError } from '../base/errors.js';
-import type { Log } from '../base/log.js';
-import { WARNING_CODES } from '../base/warning-codes.js';
+import { describeValue, GwyhOptionsError, type Log, WARNING_CODES } from '../../shared/index.js';
 import { nearestName, parseJsonArray, unquote } from './spelling.js';
 
 /** Accepts an array, its JSON, or codes separated by commas or whitespace. */

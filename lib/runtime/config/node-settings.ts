@@ -6,13 +6,18 @@ import {
   NETWORK_DATAGRAM_BYTES,
   SEGMENTED_RATIO,
 } from '../../engine/index.js';
+import {
+  consoleLogger,
+  describeValue,
+  fitsBytes,
+  type GwyhLogger,
+  GwyhOptionsError,
+  Log,
+  REDACTED,
+} from '../../shared/index.js';
 import type { Seed } from '../network/discovery/seed-provider.js';
 import type { DatagramNetwork, DatagramSocket } from '../network/datagram-network.js';
-import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
-import { fitsBytes } from '../base/text-size.js';
 import { type HostPort, isLoopbackHost } from '../network/host-port.js';
-import { consoleLogger, type GwyhLogger } from '../base/logger.js';
-import { Log } from '../base/log.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { DEFAULT_PORT, parseBind, parsePeers } from './addresses.js';
 import { KEY_FIX } from './cluster-keys.js';

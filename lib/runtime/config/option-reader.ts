@@ -1,7 +1,11 @@
-import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
-import { isSequence } from '../base/is-sequence.js';
-import { MAX_PARSED_LENGTH } from '../base/text-size.js';
-import type { Log } from '../base/log.js';
+import {
+  describeValue,
+  GwyhOptionsError,
+  isSequence,
+  type Log,
+  MAX_PARSED_LENGTH,
+  REDACTED,
+} from '../../shared/index.js';
 import { variableOf, VARIABLES } from './option-table.js';
 import type { OptionParser } from './scalars.js';
 import { isTypoOf, isUnset, nearestName } from './spelling.js';

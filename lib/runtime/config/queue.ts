@@ -1,5 +1,4 @@
-import { describeValue, GwyhOptionsError } from '../base/errors.js';
-import { fitsBytes } from '../base/text-size.js';
+import { describeValue, fitsBytes, GwyhOptionsError } from '../../shared/index.js';
 import { unquote } from './spelling.js';
 
 const MAX_GROUP_BYTES = 255;

@@ -1,5 +1,4 @@
-import { GwyhOptionsError } from '../base/errors.js';
-import { MAX_PARSED_LENGTH } from '../base/text-size.js';
+import { GwyhOptionsError, MAX_PARSED_LENGTH } from '../../shared/index.js';
 import { foldName, unquote } from './spelling.js';
 
 /**

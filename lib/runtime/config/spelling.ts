@@ -1,5 +1,4 @@
-import { parseJson } from '../base/parse-json.js';
-import { MAX_PARSED_LENGTH } from '../base/text-size.js';
+import { MAX_PARSED_LENGTH, parseJson } from '../../shared/index.js';
 
 /** Removes surrounding whitespace and one pair of quotes, which `docker run --env-file` and similar tools keep. */
 export function unquote(text: string): string {

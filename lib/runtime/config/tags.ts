@@ -1,6 +1,4 @@
-import { GwyhOptionsError } from '../base/errors.js';
-import { parseJson } from '../base/parse-json.js';
-import { fitsBytes, MAX_PARSED_LENGTH } from '../base/text-size.js';
+import { fitsBytes, GwyhOptionsError, MAX_PARSED_LENGTH, parseJson } from '../../shared/index.js';
 import { unquote } from './spelling.js';
 
 /**

@@ -1,7 +1,5 @@
 import { MAX_SCOPE_ZONES, MAX_ZONE_BYTES } from '../../engine/index.js';
-import { describeValue, GwyhOptionsError } from '../base/errors.js';
-import { fitsBytes, MAX_PARSED_LENGTH } from '../base/text-size.js';
-import type { Log } from '../base/log.js';
+import { describeValue, fitsBytes, GwyhOptionsError, type Log, MAX_PARSED_LENGTH } from '../../shared/index.js';
 import { parseJsonArray, unquote } from './spelling.js';
 
 /** Validates the target zones of a broadcast. Array entries are used verbatim. */

@@ -1,5 +1,5 @@
 import { type GwyhEngine, put, Timer } from '../../engine/index.js';
-import { GwyhClosedError, GwyhNotReadyError } from '../base/errors.js';
+import { GwyhClosedError, GwyhNotReadyError } from '../../shared/index.js';
 import { hasFakeTimers, isTestWorker } from '../config/test-worker.js';
 import type { EarlyEvent, JoinWait } from '../events/emitter.js';
 import type { OutgoingEvent, OutgoingRoute } from '../groups/owner/outgoing-event.js';

@@ -1,6 +1,5 @@
 import type { MissedEvent, MissedInfo, MissedReason } from '../../engine/index.js';
-import type { Log } from '../base/log.js';
-import { type Clock, Coalescer } from '../base/coalescer.js';
+import { type Clock, Coalescer, type Log } from '../../shared/index.js';
 import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
 import type { NodeListeners } from './node-listeners.js';
 

@@ -1,5 +1,5 @@
 import type { Member } from '../../engine/index.js';
-import type { Clock } from '../base/coalescer.js';
+import type { Clock } from '../../shared/index.js';
 
 /** A first join is late if the node and another instance had both been running for longer than this, ms. */
 const LATE_JOIN_MS = 5_000;

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
-import { hasRoom } from '../base/memory-share.js';
+import { hasRoom } from '../../shared/index.js';
 
 /** Open requests in each direction may take this part of the heap. */
 const HEAP_SHARE = 1 / 4;

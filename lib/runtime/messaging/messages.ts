@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import { PREAMBLE_KIND } from '../../engine/index.js';
-import { GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
-import { fitsBytes } from '../base/text-size.js';
+import { fitsBytes, GwyhArgumentError, GwyhOptionsError } from '../../shared/index.js';
 
 /** Kinds of unicast messages. Unknown kinds are ignored. See docs/internals/protocol/unicast.md. */
 export const Kind = {

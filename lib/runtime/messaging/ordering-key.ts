@@ -1,6 +1,4 @@
-import { GwyhOptionsError } from '../base/errors.js';
-import { maskKey } from '../base/mask-key.js';
-import { fitsBytes, fitsDigits } from '../base/text-size.js';
+import { fitsBytes, fitsDigits, GwyhOptionsError, maskKey } from '../../shared/index.js';
 
 /** A key travels as an event's last header, so that every carrier keeps it. */
 export const ORDERING_KEY_HEADER = 'gwyh-key';

@@ -1,4 +1,5 @@
 import { type Endpoint, formatEndpoint } from '../../engine/index.js';
+import { GwyhBindError, type Log } from '../../shared/index.js';
 import { isClusterWorker } from './cluster-worker.js';
 import {
   type DatagramListener,
@@ -6,10 +7,8 @@ import {
   type DatagramSocket,
   OFFLOAD_REFUSED,
 } from './datagram-network.js';
-import { GwyhBindError } from '../base/errors.js';
 import { FallbackSocket } from './fallback-socket.js';
 import { formatHostPort, type HostPort } from './host-port.js';
-import type { Log } from '../base/log.js';
 import { logSocketErrors } from './socket-error-log.js';
 
 /** How long to wait for a required port, ms: after a hot reload the previous process is still closing. */

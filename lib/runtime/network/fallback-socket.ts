@@ -1,6 +1,6 @@
 import { type Endpoint, formatEndpoint, randomUnit } from '../../engine/index.js';
+import type { Log } from '../../shared/index.js';
 import type { DatagramListener, DatagramNetwork, DatagramSocket, SocketErrorListener } from './datagram-network.js';
-import type { Log } from '../base/log.js';
 
 /**
  * How often the preferred port is retried, ms, with 50% jitter. Trades wasted binds against the time that nodes need to

@@ -1,4 +1,4 @@
-import { createEmptyResource } from '../base/async-context.js';
+import { createEmptyResource } from '../../shared/index.js';
 
 /**
  * The async context of all callbacks. Otherwise handlers of remote events would inherit the `AsyncLocalStorage` state

@@ -1,7 +1,6 @@
 import { formatEndpoint } from '../../engine/index.js';
+import { type Log, LogThrottle } from '../../shared/index.js';
 import type { DatagramNetwork, SocketErrorListener } from './datagram-network.js';
-import { LogThrottle } from '../base/log-throttle.js';
-import type { Log } from '../base/log.js';
 
 /** Minimum time between two warnings for one error code, ms. */
 const WARN_MS = 60_000;

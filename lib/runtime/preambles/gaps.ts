@@ -1,5 +1,5 @@
 import { put } from '../../engine/index.js';
-import type { Clock } from '../base/coalescer.js';
+import type { Clock } from '../../shared/index.js';
 import type { ReceivedMessages } from './received-messages.js';
 
 /** Delivery repairs or reports a loss sooner than this, ms. A gap that lasts is one of messages that nobody will send. */

@@ -1,5 +1,5 @@
 import type { BroadcastOrigin, MissedInfo, NodeId } from '../../engine/index.js';
-import { GwyhMessageTooLargeError } from '../base/errors.js';
+import { GwyhMessageTooLargeError } from '../../shared/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { JoinState } from '../members/join-state.js';
 import type { MissedNotifier } from '../listeners/missed-notifier.js';

@@ -1,5 +1,5 @@
 import { type NodeId, Timer } from '../../engine/index.js';
-import { GwyhClosedError } from '../base/errors.js';
+import { GwyhClosedError } from '../../shared/index.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { isVisitor } from '../members/visitor.js';
 import { failureError, type RequestParts } from './call.js';

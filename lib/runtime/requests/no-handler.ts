@@ -1,5 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
-import { describeValue } from '../base/errors.js';
+import { describeValue } from '../../shared/index.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { Catalog } from '../routing/directory/profile.js';
 import type { MessagingParts } from '../routing/messaging-parts.js';

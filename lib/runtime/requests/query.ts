@@ -1,10 +1,14 @@
+import {
+  GwyhArgumentError,
+  GwyhMessageTooLargeError,
+  GwyhOptionsError,
+  isApplicationNamespace,
+} from '../../shared/index.js';
 import { parseService } from '../config/application.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
-import { GwyhMessageTooLargeError, GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
-import { isApplicationNamespace } from '../base/reserved-names.js';
 import { patternOfName } from '../monitoring/statistics/pattern-of-name.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { encodeRequest, isBytes, type HandlerName, handlerName } from '../messaging/messages.js';

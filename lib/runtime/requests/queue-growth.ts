@@ -1,6 +1,5 @@
 import { put } from '../../engine/index.js';
-import { describeValue } from '../base/errors.js';
-import type { Log } from '../base/log.js';
+import { describeValue, type Log } from '../../shared/index.js';
 import type { Query } from './query.js';
 
 /** A queue whose requests wait less than this is harmless, ms. */

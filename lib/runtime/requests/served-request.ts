@@ -1,6 +1,5 @@
 import { format } from 'node:util';
-import { runInCleanContext } from '../base/async-context.js';
-import { cutText } from '../base/text-size.js';
+import { cutText, runInCleanContext } from '../../shared/index.js';
 import { encodeSizes, isBytes, Kind, NO_BYTES } from '../messaging/messages.js';
 import type { IncomingRequest, MemberIdentity } from '../messaging/request-types.js';
 import type { Registration } from '../routing/directory/own-handlers.js';

@@ -1,5 +1,4 @@
-import { describeValue } from '../base/errors.js';
-import { NEST_NAMESPACE } from '../base/reserved-names.js';
+import { describeValue, NEST_NAMESPACE } from '../../shared/index.js';
 import type { Balancer } from '../routing/load-balancing/load-balancer.js';
 import type { Query } from './query.js';
 import type { RequestParts } from './call.js';

@@ -1,6 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
-import { describeValue } from '../base/errors.js';
-import { GROUP_NAMESPACE, NEST_NAMESPACE, UNKNOWN_SERVICE } from '../base/reserved-names.js';
+import { describeValue, GROUP_NAMESPACE, NEST_NAMESPACE, UNKNOWN_SERVICE } from '../../shared/index.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { Catalog } from '../routing/directory/profile.js';
 import type { MessagingParts } from '../routing/messaging-parts.js';

@@ -1,6 +1,5 @@
 import { put, Timer } from '../../engine/index.js';
-import { describeValue } from '../base/errors.js';
-import { LogThrottle } from '../base/log-throttle.js';
+import { describeValue, LogThrottle } from '../../shared/index.js';
 import type { ReadyQueue } from '../handlers/scheduling/handler-scheduler.js';
 import type { HandlerName } from '../messaging/messages.js';
 import type { Registration } from '../routing/directory/own-handlers.js';

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { WARNING_CODES } from '../../../lib/runtime/base/warning-codes.js';
+import { WARNING_CODES } from '../../../lib/shared/warning-codes.js';
 import { SECTIONS } from '../../../lib/warnings/catalogue.js';
 import { renderWarnings, WARNINGS_PAGE } from './warnings-page.mjs';
 
@@ -19,9 +19,9 @@ it('no warning or error is logged without a code', () => {
   // These are targets of a `Log`, and pass on lines that have their code.
   expect(calls.toSorted()).toEqual([
     'cache/base/cache-options.ts logger.warn(',
-    'runtime/base/logger.ts console.error(',
-    'runtime/base/logger.ts console.error(',
-    'runtime/base/logger.ts console.warn(',
+    'shared/logger.ts console.error(',
+    'shared/logger.ts console.error(',
+    'shared/logger.ts console.warn(',
   ]);
 });
 

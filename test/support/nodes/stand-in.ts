@@ -1,5 +1,5 @@
-import { Log } from '../../../lib/runtime/base/log.js';
-import type { GwyhLogger } from '../../../lib/runtime/base/logger.js';
+import { Log } from '../../../lib/shared/log.js';
+import type { GwyhLogger } from '../../../lib/shared/logger.js';
 import type { GwyhNode } from '../../../lib/runtime/gwyh-node.js';
 import { Backlogs } from '../../../lib/runtime/handlers/backlog/backlogs.js';
 import { HandlerScheduler } from '../../../lib/runtime/handlers/scheduling/handler-scheduler.js';

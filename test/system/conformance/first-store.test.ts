@@ -8,7 +8,7 @@ import { transpile } from '../../support/transpile.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'async-context-'));
 const file = join(directory, 'async-context.mjs');
-transpile(join(import.meta.dirname, '../../../lib/runtime/base/async-context.ts'), file);
+transpile(join(import.meta.dirname, '../../../lib/shared/async-context.ts'), file);
 afterAll(() => rmSync(directory, { recursive: true }));
 
 it.each([

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ENTRY_BYTES, TURN_BYTES } from '../../../lib/runtime/messaging/pump/broadcast-queue.js';
-import { GwyhClosedError, GwyhQueueFullError } from '../../../lib/runtime/base/errors.js';
+import { GwyhClosedError, GwyhQueueFullError } from '../../../lib/shared/errors.js';
 import { GwyhNode } from '../../../lib/runtime/gwyh-node.js';
 import type { GwyhNodeOptions } from '../../../lib/runtime/config/gwyh-node-options.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';

@@ -1,7 +1,8 @@
 import { inspect } from 'node:util';
 import { HttpException } from '@nestjs/common';
 import { RpcException } from '@nestjs/microservices';
-import { cutText, describeThrown, type HandlerError } from '../../../runtime/internal.js';
+import type { HandlerError } from '../../../runtime/internal.js';
+import { cutText, describeThrown } from '../../../shared/index.js';
 import { isError } from '../../codec/event-types.js';
 
 /** Maximum logged length of error details, which often contain the whole rejected event. */

@@ -1,4 +1,5 @@
-import { describeError, describeValue, type HandlerFailure, type Log, NO_GROUP } from '../../../runtime/internal.js';
+import { describeError, type HandlerFailure, NO_GROUP } from '../../../runtime/internal.js';
+import { describeValue, type Log } from '../../../shared/index.js';
 import type { GwyhContext } from '../../context/gwyh.context.js';
 import { describeHandlerError, summarizeError } from '../errors/handler-errors.js';
 import type { Retries } from './retries.js';

@@ -1,5 +1,6 @@
-import { describeValue, type Log, type Meter } from '../../../runtime/internal.js';
+import type { Meter } from '../../../runtime/internal.js';
 import { type GwyhNode, OTHER_PATTERNS } from '../../../runtime/index.js';
+import { describeValue, type Log } from '../../../shared/index.js';
 
 const CHECK_MS = 1_000;
 

@@ -1,5 +1,5 @@
 import { put } from '../../../engine/index.js';
-import { hasWildcards } from '../../base/wildcards.js';
+import { hasWildcards } from '../../../shared/index.js';
 
 /** Entries per table. Further patterns are counted by prefix, and further prefixes under the empty prefix. */
 const MAX_TALLIES = 2_048;

@@ -1,10 +1,8 @@
 import type { NodeId } from '../../../engine/index.js';
+import { compilePattern, GROUP_NAMESPACE, LookupCache, PatternIndex } from '../../../shared/index.js';
 import type { Expectation } from '../../config/expected-groups.js';
 import type { Catalog } from '../../routing/directory/profile.js';
 import type { Vacancy } from '../../messaging/group-messages.js';
-import { compilePattern, PatternIndex } from '../../base/wildcards.js';
-import { LookupCache } from '../../base/lookup-cache.js';
-import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 import type { RouteQuery } from '../../routing/load-balancing/router.js';
 
 /** Subscriptions without a member that are remembered. Most come in pairs, with and without a service. */

@@ -1,8 +1,8 @@
 import { type NodeId, put, SequenceHeap } from '../../../engine/index.js';
+import { describeValue } from '../../../shared/index.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../routing/load-balancing/router.js';
 import { groupHandlerName } from '../../messaging/group-messages.js';
-import { describeValue } from '../../base/errors.js';
 import type { Destination } from '../base/known-groups.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { BlockedEvents } from './blocked-events.js';

@@ -1,5 +1,4 @@
-import { Coalescer, mergeCounts } from '../../base/coalescer.js';
-import { describeValue } from '../../base/errors.js';
+import { Coalescer, describeValue, mergeCounts } from '../../../shared/index.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 
 const LOG_INTERVAL_MS = 10_000;

@@ -1,5 +1,5 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
-import { describeValue } from '../../base/errors.js';
+import { describeValue } from '../../../shared/index.js';
 import { encodeGroupMessage, groupEventId, type HandlerError, NO_GROUP } from '../../messaging/group-messages.js';
 import type { LoggedEvent, ReplicaOutcome } from './replica-outcomes.js';
 import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';

@@ -1,11 +1,9 @@
 import { type BroadcastEvent, MAX_ZONE_BYTES, type MissedInfo } from '../../../engine/index.js';
-import { GwyhArgumentError, GwyhOptionsError } from '../../base/errors.js';
+import { fitsBytes, GwyhArgumentError, GwyhOptionsError, PROBE_CHANNEL } from '../../../shared/index.js';
 import type { Preambles } from '../../preambles/preambles.js';
 import type { MissedNotifier } from '../../listeners/missed-notifier.js';
 import type { BroadcastListener, NodeListeners } from '../../listeners/node-listeners.js';
 import type { Meters } from '../../monitoring/statistics/meters.js';
-import { PROBE_CHANNEL } from '../../base/reserved-names.js';
-import { fitsBytes } from '../../base/text-size.js';
 
 /**
  * Broadcasts of a library, separate from the application's. A loss also raises the node's `missed` event.

@@ -1,7 +1,6 @@
 import { type BroadcastResult, Fifo, put } from '../../../engine/index.js';
+import { GwyhQueueFullError, hasRoom } from '../../../shared/index.js';
 import { channelOf } from '../channels/channel.js';
-import { GwyhQueueFullError } from '../../base/errors.js';
-import { hasRoom } from '../../base/memory-share.js';
 
 /** Memory of a queued message besides its payload: the entry, its byte array, promises and the Observable of an emit. */
 export const ENTRY_BYTES = 1_024;

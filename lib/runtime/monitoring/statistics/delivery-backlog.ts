@@ -1,5 +1,5 @@
 import { put } from '../../../engine/index.js';
-import { maskKey } from '../../base/mask-key.js';
+import { maskKey } from '../../../shared/index.js';
 import type { DeliveryStatistics } from './statistics-types.js';
 
 /** How long an event has waited, and for what. */

@@ -1,5 +1,4 @@
-import { hideSecrets } from '../../base/hide-secrets.js';
-import { cutText } from '../../base/text-size.js';
+import { cutText, hideSecrets } from '../../../shared/index.js';
 import { LATENCY_BOUNDS_MS, type PatternStatistics } from './statistics-types.js';
 
 /** Events of one pattern are timed about once per this many ms, and at least every `MAX_STRIDE`th. */

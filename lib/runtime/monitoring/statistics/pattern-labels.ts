@@ -1,6 +1,4 @@
-import { LookupCache } from '../../base/lookup-cache.js';
-import { holdsId } from '../../base/mask-key.js';
-import { PatternIndex } from '../../base/wildcards.js';
+import { holdsId, LookupCache, PatternIndex } from '../../../shared/index.js';
 import { OTHER_PATTERNS } from './statistics-types.js';
 
 const MAX_PATTERNS = 10_000;

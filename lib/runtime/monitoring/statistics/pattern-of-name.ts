@@ -1,5 +1,5 @@
+import { CACHE_FETCH_PREFIX, GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../../../shared/index.js';
 import type { PatternInfo } from './statistics-types.js';
-import { CACHE_FETCH_PREFIX, GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../../base/reserved-names.js';
 
 /** How a served or requested name is listed. Undefined for the built-in handlers, which are not listed. */
 export function patternOfName(fullName: string, hasWildcards = false): PatternInfo | undefined {

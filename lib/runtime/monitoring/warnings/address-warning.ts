@@ -1,5 +1,5 @@
 import { decodeEndpoint, encodeEndpoint } from '../../../engine/index.js';
-import type { Log } from '../../base/log.js';
+import type { Log } from '../../../shared/index.js';
 import { isWildcardHost } from '../../network/host-port.js';
 
 /** Names the node's own addresses that members would discard when they hear of them by gossip. */

@@ -1,6 +1,4 @@
-import type { Clock } from '../../base/coalescer.js';
-import { LogThrottle } from '../../base/log-throttle.js';
-import type { Log } from '../../base/log.js';
+import { type Clock, type Log, LogThrottle } from '../../../shared/index.js';
 
 /** Waiting is logged when it adds up to this much within a log interval, ms. A short burst is not worth a line. */
 const LOGGED_MS = 1_000;

@@ -1,5 +1,4 @@
-import { consoleLogger } from '../../base/logger.js';
-import type { Log } from '../../base/log.js';
+import { consoleLogger, type Log } from '../../../shared/index.js';
 
 const MESSAGES = {
   unsentMessages:

@@ -1,7 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
-import { type Clock, Coalescer } from '../../base/coalescer.js';
+import { type Clock, Coalescer, type WarningCode } from '../../../shared/index.js';
 import type { MemberLabels } from './member-labels.js';
-import type { WarningCode } from '../../base/warning-codes.js';
 
 /** Min time between two summaries, ms. */
 const INTERVAL_MS = 30_000;

@@ -1,8 +1,7 @@
 import type { NodeId } from '../../../engine/index.js';
+import { describeValue, type WarningCode } from '../../../shared/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
-import { describeValue } from '../../base/errors.js';
 import type { MemberName } from '../../members/member-info.js';
-import type { WarningCode } from '../../base/warning-codes.js';
 
 /** How long a warning waits for the name of its member, ms. */
 const NAME_WAIT_MS = 250;

@@ -1,6 +1,6 @@
 import { type Endpoint, formatEndpoint } from '../../../engine/index.js';
+import type { Log } from '../../../shared/index.js';
 import { SILENT_SEED_MS } from '../../network/discovery/seed-contacts.js';
-import type { Log } from '../../base/log.js';
 import type { LostMembers } from '../../members/lost-members.js';
 import type { MemberLabels } from './member-labels.js';
 

@@ -1,4 +1,4 @@
-import type { Log } from '../../base/log.js';
+import type { Log } from '../../../shared/index.js';
 import { udpNetwork } from '../../network/udp-network.js';
 
 const TICK_MS = 1_000;

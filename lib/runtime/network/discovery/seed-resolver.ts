@@ -1,9 +1,8 @@
 import { type Endpoint, formatEndpoint } from '../../../engine/index.js';
+import { type Log, LogThrottle } from '../../../shared/index.js';
 import type { DatagramNetwork, DatagramSocket } from '../datagram-network.js';
 import { formatHostPort, type HostPort, isWildcardHost } from '../host-port.js';
-import type { Log } from '../../base/log.js';
 import { formatSeed, isProvider, type Seed, type SeedProvider } from './seed-provider.js';
-import { LogThrottle } from '../../base/log-throttle.js';
 
 /** How often names are resolved before and after joining, ms. One without an address keeps the first interval. */
 const RESOLVE_MS = 5_000;

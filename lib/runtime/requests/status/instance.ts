@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
+import { UNKNOWN_SERVICE } from '../../../shared/index.js';
 import { ownApplication } from '../../config/application.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { udpNetwork } from '../../network/udp-network.js';
 import type { InstanceInfo } from './status-types.js';
-import { UNKNOWN_SERVICE } from '../../base/reserved-names.js';
 
 /** A constant, because a bundle has no package.json of this library. A test keeps the two equal. */
 const LIBRARY_VERSION = '0.16.0';

@@ -1,8 +1,7 @@
-import { GwyhOptionsError } from '../../base/errors.js';
+import { GROUP_NAMESPACE, GwyhOptionsError } from '../../../shared/index.js';
 import type { IncomingRequest, MemberIdentity, RequestHandler, ServeOptions } from '../../messaging/request-types.js';
 import { type GroupMessage, type HandlerFailure, NO_GROUP } from '../../messaging/group-messages.js';
 import type { WaitingLine } from '../../messaging/waiting-line.js';
-import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 import type { AttemptRule, Backoff } from './handling.js';
 import { LaneInterest, type Patterns } from './interest.js';
 

@@ -1,8 +1,13 @@
 import { UNICAST_EXTRA_BYTES } from '../../../engine/index.js';
+import {
+  DRAINING_KEY,
+  GwyhArgumentError,
+  hasWildcards,
+  isApplicationNamespace,
+  type PatternIndex,
+} from '../../../shared/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import type { Tags } from '../../config/tags.js';
-import { GwyhArgumentError } from '../../base/errors.js';
-import { DRAINING_KEY, isApplicationNamespace } from '../../base/reserved-names.js';
 import type { Meter } from '../../monitoring/statistics/meter.js';
 import type { Meters } from '../../monitoring/statistics/meters.js';
 import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
@@ -14,7 +19,6 @@ import type { Account } from '../../messaging/memory-budget.js';
 import { type HandlerName, handlerName } from '../../messaging/messages.js';
 import { Catalog, findPattern, indexNames, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from '../../messaging/request-types.js';
-import { hasWildcards, type PatternIndex } from '../../base/wildcards.js';
 import type { MemberName } from '../../members/member-info.js';
 
 /** With the tags, a profile must fit a message to a node of any `maxMessageBytes`. */

@@ -1,9 +1,7 @@
 import { NODE_ID_BYTES, type NodeId, put, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../../engine/index.js';
-import { parseJson } from '../../base/parse-json.js';
-import { DRAINING_KEY } from '../../base/reserved-names.js';
+import { DRAINING_KEY, parseJson, PatternIndex } from '../../../shared/index.js';
 import { isTags, NO_TAGS, type Tags } from '../../config/tags.js';
 import type { HandlerName } from '../../messaging/messages.js';
-import { PatternIndex } from '../../base/wildcards.js';
 import { type Handling, parseHandling } from './handling.js';
 import { applyEdits, findEdits } from './catalog-edits.js';
 import { APPLICATION_LANE, Interest, isStrings, LaneInterest } from './interest.js';

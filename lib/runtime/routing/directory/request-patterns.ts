@@ -1,6 +1,5 @@
 import type { GwyhEngine } from '../../../engine/index.js';
-import { GwyhArgumentError } from '../../base/errors.js';
-import { NEST_NAMESPACE } from '../../base/reserved-names.js';
+import { GwyhArgumentError, NEST_NAMESPACE } from '../../../shared/index.js';
 import type { Messenger } from '../../messaging/messenger.js';
 import type { Directory } from './directory.js';
 import type { Catalog } from './profile.js';

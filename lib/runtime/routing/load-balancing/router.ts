@@ -1,4 +1,5 @@
 import { type GwyhEngine, isLive, type NodeId, put } from '../../../engine/index.js';
+import { STARTING_NAME, STATUS_NAMESPACE } from '../../../shared/index.js';
 import type { AvoidedMember } from '../../monitoring/statistics/statistics-types.js';
 import { findAffine } from './affinity.js';
 import { Balancer } from './load-balancer.js';
@@ -6,7 +7,6 @@ import type { Candidate } from './candidate.js';
 import type { Directory } from '../directory/directory.js';
 import type { Catalog } from '../directory/profile.js';
 import { type JoinProgress, PROPAGATION_MS } from '../directory/join-progress.js';
-import { STARTING_NAME, STATUS_NAMESPACE } from '../../base/reserved-names.js';
 import { type HandlerName, handlerName } from '../../messaging/messages.js';
 import type { MemberHealth, Reachability } from './reachability.js';
 import type { MemberIdentity } from '../../messaging/request-types.js';

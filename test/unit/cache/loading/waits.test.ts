@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { decode } from '../../../../lib/cache/bus/invalidation-codec.js';
 import { InvalidationBus } from '../../../../lib/cache/bus/invalidation-bus.js';
 import { GwyhCache } from '../../../../lib/cache/index.js';
-import { Log } from '../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../lib/shared/log.js';
 import { gate, startLoad } from '../../../support/nodes/cache-cluster.js';
 import { follow, scriptNode } from '../scripted-node.js';
 

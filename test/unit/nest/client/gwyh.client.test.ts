@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { GwyhClientProxy } from '../../../../lib/nest/client/gwyh.client.js';
 import { GwyhEncodeError, GwyhEventsOnlyError } from '../../../../lib/nest/errors/gwyh.errors.js';
 import { GwyhRecord, GwyhRecordBuilder } from '../../../../lib/nest/client/gwyh.record.js';
-import { GwyhClosedError } from '../../../../lib/runtime/base/errors.js';
+import { GwyhClosedError } from '../../../../lib/shared/errors.js';
 import { FakeNode } from '../fake-node.js';
 import { startNode } from '../loopback.js';
 import { MemoryLogger } from '../memory-logger.js';

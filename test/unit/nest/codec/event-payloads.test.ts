@@ -5,7 +5,7 @@ import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { decodeEvent, writeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { GwyhClientProxy } from '../../../../lib/nest/client/gwyh.client.js';
-import { GwyhMessageTooLargeError } from '../../../../lib/runtime/base/errors.js';
+import { GwyhMessageTooLargeError } from '../../../../lib/shared/errors.js';
 import { FakeNode } from '../fake-node.js';
 import { list } from './generated-data.js';
 

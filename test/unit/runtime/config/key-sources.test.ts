@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../lib/shared/log.js';
 import { keyFilePath, parseKeys, reloadKeyFile, resolveKeys } from '../../../../lib/runtime/config/key-sources.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { GwyhNode } from '../../../../lib/runtime/index.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
-import { GwyhOptionsError } from '../../../../lib/runtime/base/errors.js';
+import { Log } from '../../../../lib/shared/log.js';
+import { GwyhOptionsError } from '../../../../lib/shared/errors.js';
 import type { GwyhNodeOptions } from '../../../../lib/runtime/config/gwyh-node-options.js';
-import { consoleLogger } from '../../../../lib/runtime/base/logger.js';
+import { consoleLogger } from '../../../../lib/shared/logger.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
-import { MAX_PARSED_LENGTH } from '../../../../lib/runtime/base/text-size.js';
+import { Log } from '../../../../lib/shared/log.js';
+import { MAX_PARSED_LENGTH } from '../../../../lib/shared/text-size.js';
 import { parseBind, parsePeers } from '../../../../lib/runtime/config/addresses.js';
 import { optionParsers, parseOptions } from '../../../../lib/runtime/config/library-options.js';
 import { maxDatagramBytes, resolveSettings } from '../../../../lib/runtime/config/node-settings.js';

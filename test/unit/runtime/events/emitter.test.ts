@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { GwyhQueueFullError } from '../../../../lib/runtime/base/errors.js';
+import { GwyhQueueFullError } from '../../../../lib/shared/errors.js';
 import { CHANNEL, isPending, Lab, times } from '../delivery/lab.js';
 
 function start(settings = {}, members = 0) {

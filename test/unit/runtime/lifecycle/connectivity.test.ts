@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../lib/shared/log.js';
 import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
 import { Connectivity } from '../../../../lib/runtime/lifecycle/connectivity.js';
 import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { GwyhClosedError } from '../../../../lib/runtime/base/errors.js';
+import { GwyhClosedError } from '../../../../lib/shared/errors.js';
 import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
 import type { GwyhNodeOptions } from '../../../../lib/runtime/config/gwyh-node-options.js';
 import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';

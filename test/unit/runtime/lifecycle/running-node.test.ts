@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../lib/shared/log.js';
 import { INTERNALS } from '../../../../lib/runtime/lifecycle/internals.js';
 import { RunningNode } from '../../../../lib/runtime/lifecycle/running-node.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';

@@ -17,7 +17,7 @@ import {
 import { parseOrderingKey, readOrderingKey } from '../../../../lib/runtime/messaging/ordering-key.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { WaitingLine } from '../../../../lib/runtime/messaging/waiting-line.js';
-import { matchesPattern, mayOverlap } from '../../../../lib/runtime/base/wildcards.js';
+import { matchesPattern, mayOverlap } from '../../../../lib/shared/wildcards.js';
 import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
 
 const json = value => Buffer.from(JSON.stringify(value));

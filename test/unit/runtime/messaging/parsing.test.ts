@@ -16,7 +16,7 @@ import {
   ProfileDecoder,
   profileRecord,
 } from '../../../../lib/runtime/routing/directory/profile.js';
-import { matchesPattern, PatternIndex } from '../../../../lib/runtime/base/wildcards.js';
+import { matchesPattern, PatternIndex } from '../../../../lib/shared/wildcards.js';
 
 const NAME = { service: 'users', host: 'users-0' };
 const OWNER = 'ab'.repeat(16);

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { bindSocket } from '../../../../lib/runtime/network/bind-socket.js';
-import { GwyhBindError } from '../../../../lib/runtime/base/errors.js';
+import { GwyhBindError } from '../../../../lib/shared/errors.js';
 import type { GwyhNodeOptions } from '../../../../lib/runtime/config/gwyh-node-options.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../lib/shared/log.js';
 import { bindSocket } from '../../../../lib/runtime/network/bind-socket.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { logSocketErrors } from '../../../../lib/runtime/network/socket-error-log.js';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { BroadcastEvent } from '../../../../lib/engine/index.js';
-import { GwyhMessageTooLargeError } from '../../../../lib/runtime/base/errors.js';
+import { GwyhMessageTooLargeError } from '../../../../lib/shared/errors.js';
 import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 import { JoinState } from '../../../../lib/runtime/members/join-state.js';
 import { addTrailer, decodePreamble, MAX_TRAILER_BYTES } from '../../../../lib/runtime/preambles/preamble-codec.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../lib/shared/log.js';
 import { QueueGrowth, UnsentGrowth } from '../../../../lib/runtime/requests/queue-growth.js';
 
 it.each([

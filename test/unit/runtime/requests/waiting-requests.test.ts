@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Log } from '../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../lib/shared/log.js';
 import { handlerName } from '../../../../lib/runtime/messaging/messages.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { WaitingRequests } from '../../../../lib/runtime/requests/waiting-requests.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { GwyhQueueFullError } from '../../../../../lib/runtime/base/errors.js';
+import { GwyhQueueFullError } from '../../../../../lib/shared/errors.js';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { CHANNEL, isPending, Lab, times, TOOL } from '../lab.js';
 

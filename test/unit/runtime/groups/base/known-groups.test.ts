@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { GwyhMessageTooLargeError } from '../../../../../lib/runtime/base/errors.js';
+import { GwyhMessageTooLargeError } from '../../../../../lib/shared/errors.js';
 import { KnownGroups } from '../../../../../lib/runtime/groups/base/known-groups.js';
 import { encodeAge, groupHandlerName } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { Lab, times } from '../../delivery/lab.js';

@@ -7,7 +7,7 @@ import {
   TURN_BROADCASTS,
   TURN_BYTES,
 } from '../../../../../lib/runtime/messaging/pump/broadcast-queue.js';
-import { GwyhClosedError, GwyhQueueFullError } from '../../../../../lib/runtime/base/errors.js';
+import { GwyhClosedError, GwyhQueueFullError } from '../../../../../lib/shared/errors.js';
 
 const MAX_BYTES = 100 * (ENTRY_BYTES + 1);
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Log } from '../../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../../lib/shared/log.js';
 import { Meters } from '../../../../../lib/runtime/monitoring/statistics/meters.js';
 import { BackpressureWarnings } from '../../../../../lib/runtime/monitoring/warnings/backpressure-warnings.js';
 import { LeftBehindWarnings } from '../../../../../lib/runtime/monitoring/warnings/left-behind-warnings.js';

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Log } from '../../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../../lib/shared/log.js';
 import { StoppedLoopWarning } from '../../../../../lib/runtime/monitoring/warnings/stopped-loop-warning.js';
 import { udpNetwork } from '../../../../../lib/runtime/network/udp-network.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Log } from '../../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../../lib/shared/log.js';
 import { parsePeers } from '../../../../../lib/runtime/config/addresses.js';
 import { SeedResolver } from '../../../../../lib/runtime/network/discovery/seed-resolver.js';
 import { GwyhNode } from '../../../../../lib/runtime/index.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Log } from '../../../../../lib/runtime/base/log.js';
+import { Log } from '../../../../../lib/shared/log.js';
 import type { Endpoint } from '../../../../../lib/engine/base/endpoint.js';
 import type { DatagramSocket } from '../../../../../lib/runtime/network/datagram-network.js';
 import { SeedResolver } from '../../../../../lib/runtime/network/discovery/seed-resolver.js';

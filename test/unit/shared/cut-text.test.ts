@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { describeValue } from '../../../../lib/runtime/base/errors.js';
-import { cutText } from '../../../../lib/runtime/base/text-size.js';
-import { decodeFailure, encodeFailure } from '../../../../lib/runtime/messaging/group-messages.js';
+import { describeValue } from '../../../lib/shared/errors.js';
+import { cutText } from '../../../lib/shared/text-size.js';
+import { decodeFailure, encodeFailure } from '../../../lib/runtime/messaging/group-messages.js';
 
 const CHARACTERS = ['a', '😀', 'e\u0301', '🇩🇪', '🇫🇷', '👩‍👩‍👧', '\n', '👍🏽', '語', '❤️', 'z'];
 

@@ -3,10 +3,10 @@ import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { NEVER, range } from 'rxjs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { GwyhClientProxy, GwyhModule, GwyhNode, OnGwyhMissed } from '../../../../lib/index.js';
-import { runInCleanContext } from '../../../../lib/runtime/base/async-context.js';
-import { handler, moduleOf, startCluster } from '../../nest/applications.js';
-import { internalsOf } from '../../../../lib/runtime/node-internals.js';
+import { GwyhClientProxy, GwyhModule, GwyhNode, OnGwyhMissed } from '../../../lib/index.js';
+import { runInCleanContext } from '../../../lib/shared/async-context.js';
+import { handler, moduleOf, startCluster } from '../nest/applications.js';
+import { internalsOf } from '../../../lib/runtime/node-internals.js';
 
 const storage = new AsyncLocalStorage<string>();
 let found: unknown[];

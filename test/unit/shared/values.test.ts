@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { describeValue, GwyhBindError, GwyhQueueFullError } from '../../../../lib/runtime/base/errors.js';
-import { identityOf } from '../../../../lib/runtime/base/identity.js';
-import { hasMembers, ownValue } from '../../../../lib/runtime/base/inspection.js';
-import { isPromise } from '../../../../lib/runtime/base/is-promise.js';
-import { isSequence } from '../../../../lib/runtime/base/is-sequence.js';
-import { maskKey } from '../../../../lib/runtime/base/mask-key.js';
-import { hasRoom } from '../../../../lib/runtime/base/memory-share.js';
-import { isApplicationNamespace } from '../../../../lib/runtime/base/reserved-names.js';
-import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
-import { cutForLog, fitsBytes } from '../../../../lib/runtime/base/text-size.js';
+import { describeValue, GwyhBindError, GwyhQueueFullError } from '../../../lib/shared/errors.js';
+import { identityOf } from '../../../lib/shared/identity.js';
+import { hasMembers, ownValue } from '../../../lib/shared/inspection.js';
+import { isPromise } from '../../../lib/shared/is-promise.js';
+import { isSequence } from '../../../lib/shared/is-sequence.js';
+import { maskKey } from '../../../lib/shared/mask-key.js';
+import { hasRoom } from '../../../lib/shared/memory-share.js';
+import { isApplicationNamespace } from '../../../lib/shared/reserved-names.js';
+import { ShutdownState } from '../../../lib/runtime/base/shutdown-state.js';
+import { cutForLog, fitsBytes } from '../../../lib/shared/text-size.js';
 
 it.each([
   ['null', null, 'null'],

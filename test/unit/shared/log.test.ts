@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Coalescer, mergeCounts } from '../../../../lib/runtime/base/coalescer.js';
-import { Log } from '../../../../lib/runtime/base/log.js';
-import { ThrottledWarning } from '../../../../lib/runtime/base/throttled-warning.js';
-import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
+import { Coalescer, mergeCounts } from '../../../lib/shared/coalescer.js';
+import { Log } from '../../../lib/shared/log.js';
+import { ThrottledWarning } from '../../../lib/shared/throttled-warning.js';
+import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -7,13 +7,13 @@ it.each([
     'async options',
     { hasAsyncOptions: true },
     { hasCacheDecorator: true },
-    () => import('../../../../lib/runtime/base/options-providers.js?async'),
+    () => import('../../../lib/shared/options-providers.js?async'),
   ],
   [
     'a cache decorator',
     { hasCacheDecorator: true },
     { hasAsyncOptions: true },
-    () => import('../../../../lib/runtime/base/options-providers.js?cache'),
+    () => import('../../../lib/shared/options-providers.js?cache'),
   ],
 ])("Nest's injector is not watched for %s alone", async (_, first, second, load) => {
   const { noteSetup } = await load();
@@ -23,7 +23,7 @@ it.each([
 });
 
 it('each provider of async options is examined once', async () => {
-  const own = await import('../../../../lib/runtime/base/options-providers.js?providers');
+  const own = await import('../../../lib/shared/options-providers.js?providers');
   const module = { providers: [...'ab'].map(provide => ({ provide, useFactory() {} })) };
   for (const token of 'ab') own.noteOptionsProvider(module, token);
   expect([own.takeOptionsProviders(), own.takeOptionsProviders()]).toEqual([

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LookupCache } from '../../../../lib/runtime/base/lookup-cache.js';
+import { LookupCache } from '../../../lib/shared/lookup-cache.js';
 
 function offerAll(cache, from, to) {
   for (let key = from; key < to; key++) cache.offer(key, -key);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import * as cache from '../../../../lib/cache/index.js';
-import * as main from '../../../../lib/index.js';
-import { VirtualNetwork } from '../../../../lib/testing/index.js';
+import * as cache from '../../../lib/cache/index.js';
+import * as main from '../../../lib/index.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
 
 const { GwyhArgumentError, GwyhError, GwyhNode, GwyhOptionsError } = main;
 const createNode = () => new GwyhNode({ network: new VirtualNetwork() });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LogThrottle } from '../../../../lib/runtime/base/log-throttle.js';
+import { LogThrottle } from '../../../lib/shared/log-throttle.js';
 
 function createThrottle(maxKeys?: number) {
   let now = 0;

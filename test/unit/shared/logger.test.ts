@@ -1,7 +1,7 @@
 import { Console } from 'node:console';
 import { PassThrough } from 'node:stream';
 import { afterEach, expect, it, vi } from 'vitest';
-import { consoleLogger } from '../../../../lib/runtime/base/logger.js';
+import { consoleLogger } from '../../../lib/shared/logger.js';
 
 afterEach(() => void vi.unstubAllGlobals());
 
