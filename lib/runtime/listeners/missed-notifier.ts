@@ -1,6 +1,6 @@
 import type { MissedEvent, MissedInfo, MissedReason } from '../../engine/index.js';
 import { type Clock, Coalescer, type Log } from '../../shared/index.js';
-import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
+import type { HandlerScheduler } from '../scheduling/handler-scheduler.js';
 import type { NodeListeners } from './node-listeners.js';
 
 /** Losses found within this many ms of the first are reported with it: one outage affects many origins. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
-import type { HandlerScheduler, ReadyQueue } from '../handlers/scheduling/handler-scheduler.js';
+import type { HandlerScheduler, ReadyQueue } from '../scheduling/handler-scheduler.js';
 import type { Messenger } from '../messaging/messenger.js';
 import type { ServedRequest } from './served-request.js';
 

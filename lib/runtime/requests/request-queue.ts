@@ -1,4 +1,4 @@
-import { HandlerCost } from '../handlers/scheduling/time-slice.js';
+import { HandlerCost } from '../scheduling/time-slice.js';
 import type { HandlerName } from '../messaging/messages.js';
 import { stuckAfter } from '../monitoring/statistics/meter.js';
 import { QueueGrowth } from './queue-growth.js';

@@ -1,6 +1,6 @@
 import { put, Timer } from '../../engine/index.js';
 import { describeValue, LogThrottle } from '../../shared/index.js';
-import type { ReadyQueue } from '../handlers/scheduling/handler-scheduler.js';
+import type { ReadyQueue } from '../scheduling/handler-scheduler.js';
 import type { HandlerName } from '../messaging/messages.js';
 import type { Registration } from '../routing/directory/own-handlers.js';
 import type { RequestParts } from './call.js';

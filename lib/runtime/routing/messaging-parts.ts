@@ -2,7 +2,7 @@ import type { GwyhEngine } from '../../engine/index.js';
 import type { Diagnostics } from '../base/diagnostics.js';
 import type { ShutdownState } from '../base/shutdown-state.js';
 import type { NodeSettings } from '../config/node-settings.js';
-import type { HandlerScheduler } from '../handlers/scheduling/handler-scheduler.js';
+import type { HandlerScheduler } from '../scheduling/handler-scheduler.js';
 import type { Directory } from './directory/directory.js';
 import type { JoinProgress } from './directory/join-progress.js';
 import type { OwnHandlers } from './directory/own-handlers.js';

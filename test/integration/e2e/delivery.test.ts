@@ -4,7 +4,7 @@ import { EventPattern } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { gwyh, GwyhClientProxy, GwyhModule, GwyhNode, GwyhServer, OnGwyhMissed } from '../../../lib/index.js';
-import { DEFAULT_CONCURRENCY } from '../../../lib/runtime/handlers/backlog/handler-queue.js';
+import { DEFAULT_CONCURRENCY } from '../../../lib/runtime/backlog/handler-queue.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
 import { MemoryLogger } from '../../unit/nest/memory-logger.js';
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { InFlight } from '../../../lib/runtime/handlers/backlog/in-flight.js';
+import { InFlight } from '../../../lib/runtime/backlog/in-flight.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));

@@ -1,8 +1,8 @@
 import { Log } from '../../../lib/shared/log.js';
 import type { GwyhLogger } from '../../../lib/shared/logger.js';
 import type { GwyhNode } from '../../../lib/runtime/gwyh-node.js';
-import { Backlogs } from '../../../lib/runtime/handlers/backlog/backlogs.js';
-import { HandlerScheduler } from '../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
+import { Backlogs } from '../../../lib/runtime/backlog/backlogs.js';
+import { HandlerScheduler } from '../../../lib/runtime/scheduling/handler-scheduler.js';
 import type { NodeInternals } from '../../../lib/runtime/lifecycle/internals.js';
 import { ListenerList } from '../../../lib/runtime/listeners/node-listeners.js';
 import { type JoinStage, JoinState } from '../../../lib/runtime/members/join-state.js';

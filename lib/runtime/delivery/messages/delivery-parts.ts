@@ -1,5 +1,5 @@
 import type { HandlerLoad, LostMessage, NodeId } from '../../../engine/index.js';
-import type { ListenerBacklogs } from '../../handlers/backlog/listener-backlogs.js';
+import type { ListenerBacklogs } from '../../backlog/listener-backlogs.js';
 import type { OwnInterest } from '../../routing/directory/interest.js';
 import type { Preambles } from '../../preambles/preambles.js';
 import type { MissedNotifier } from '../../listeners/missed-notifier.js';

@@ -2,8 +2,8 @@ import { runInNewContext } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
 import { Log } from '../../../../lib/shared/log.js';
-import { ListenerBacklogs } from '../../../../lib/runtime/handlers/backlog/listener-backlogs.js';
-import { HandlerScheduler } from '../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
+import { ListenerBacklogs } from '../../../../lib/runtime/backlog/listener-backlogs.js';
+import { HandlerScheduler } from '../../../../lib/runtime/scheduling/handler-scheduler.js';
 import type { BroadcastMeta, LostMessage, MemberInfo } from '../../../../lib/runtime/index.js';
 import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { HandlerScheduler } from '../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
-import { HandlerCost } from '../../../../lib/runtime/handlers/scheduling/time-slice.js';
-import { times } from './backlog/lab.js';
+import { HandlerScheduler } from '../../../../lib/runtime/scheduling/handler-scheduler.js';
+import { HandlerCost } from '../../../../lib/runtime/scheduling/time-slice.js';
+import { times } from '../backlog/lab.js';
 
 let now, reactions, turns, scheduler, slice, steps;
 

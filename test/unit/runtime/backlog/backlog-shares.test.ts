@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { BacklogShares } from '../../../../../lib/runtime/handlers/backlog/backlog-shares.js';
+import { BacklogShares } from '../../../../lib/runtime/backlog/backlog-shares.js';
 import { times } from './lab.js';
 
 const MAX_BYTES = 80_000_000;

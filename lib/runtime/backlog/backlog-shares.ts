@@ -1,4 +1,4 @@
-import { type HandlerLoad, type NodeId, put, TYPICAL_SEGMENT_BYTES } from '../../../engine/index.js';
+import { type HandlerLoad, type NodeId, put, TYPICAL_SEGMENT_BYTES } from '../../engine/index.js';
 import type { HandlerQueue, WaitingEvent } from './handler-queue.js';
 
 /** An origin is slowed once this many of its events or their segments wait, until none has had to for `RELEASE_MS`. */

@@ -1,7 +1,7 @@
-import type { HandlerLoad, NodeId } from '../../../engine/index.js';
-import type { Log } from '../../../shared/index.js';
-import { SERVER_OPTIONS } from '../../config/option-table.js';
-import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import type { HandlerLoad, NodeId } from '../../engine/index.js';
+import type { Log } from '../../shared/index.js';
+import { SERVER_OPTIONS } from '../config/option-table.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { Place } from '../scheduling/handler-scheduler.js';
 import { type BacklogHost, HandlerBacklog } from './handler-backlog.js';
 

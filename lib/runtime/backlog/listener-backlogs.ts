@@ -1,8 +1,8 @@
-import { type BroadcastEvent, type BroadcastMeta, put } from '../../../engine/index.js';
-import type { Log } from '../../../shared/index.js';
-import type { ListenerList, NodeListeners } from '../../listeners/node-listeners.js';
-import type { Channels } from '../../messaging/channels/channel.js';
-import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import { type BroadcastEvent, type BroadcastMeta, put } from '../../engine/index.js';
+import type { Log } from '../../shared/index.js';
+import type { ListenerList, NodeListeners } from '../listeners/node-listeners.js';
+import type { Channels } from '../messaging/channels/channel.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { HandlerScheduler } from '../scheduling/handler-scheduler.js';
 import { HandlerCost } from '../scheduling/time-slice.js';
 import type { Backlogs } from './backlogs.js';

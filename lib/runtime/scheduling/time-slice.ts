@@ -1,4 +1,4 @@
-import type { DatagramNetwork } from '../../network/datagram-network.js';
+import type { DatagramNetwork } from '../network/datagram-network.js';
 import { ArrivingBurst } from './arriving-burst.js';
 
 /** Handlers yield to the event loop after this long, ms. The last batch can add to it. */

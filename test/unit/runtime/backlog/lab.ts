@@ -1,7 +1,7 @@
-import { Backlogs } from '../../../../../lib/runtime/handlers/backlog/backlogs.js';
-import { HandlerScheduler } from '../../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
-import { HandlerCost, SLICE_MS } from '../../../../../lib/runtime/handlers/scheduling/time-slice.js';
-import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
+import { Backlogs } from '../../../../lib/runtime/backlog/backlogs.js';
+import { HandlerScheduler } from '../../../../lib/runtime/scheduling/handler-scheduler.js';
+import { HandlerCost, SLICE_MS } from '../../../../lib/runtime/scheduling/time-slice.js';
+import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
 
 export const times = (count, action) => Array.from({ length: count }, (_, i) => action(i));
 

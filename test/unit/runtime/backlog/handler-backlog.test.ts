@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ENTRY_BYTES } from '../../../../../lib/runtime/handlers/backlog/handler-backlog.js';
-import { ListenerBacklogs } from '../../../../../lib/runtime/handlers/backlog/listener-backlogs.js';
-import { NodeListeners } from '../../../../../lib/runtime/listeners/node-listeners.js';
+import { ENTRY_BYTES } from '../../../../lib/runtime/backlog/handler-backlog.js';
+import { ListenerBacklogs } from '../../../../lib/runtime/backlog/listener-backlogs.js';
+import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 import { BacklogLab, from, times } from './lab.js';
 
 /** With its entry, an event takes 1,000 bytes. */

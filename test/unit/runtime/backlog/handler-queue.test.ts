@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { DEFAULT_CONCURRENCY, HandlerQueue } from '../../../../../lib/runtime/handlers/backlog/handler-queue.js';
-import { InFlight } from '../../../../../lib/runtime/handlers/backlog/in-flight.js';
-import { LoopQueue } from '../../../../../lib/runtime/handlers/backlog/loop-queue.js';
+import { DEFAULT_CONCURRENCY, HandlerQueue } from '../../../../lib/runtime/backlog/handler-queue.js';
+import { InFlight } from '../../../../lib/runtime/backlog/in-flight.js';
+import { LoopQueue } from '../../../../lib/runtime/backlog/loop-queue.js';
 import { times } from './lab.js';
 
 function push(queue, since = 0, fields = {}) {

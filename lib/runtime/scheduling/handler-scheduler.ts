@@ -1,5 +1,5 @@
-import { Fifo, type NodeId, put } from '../../../engine/index.js';
-import { runInCleanContext } from '../../../shared/index.js';
+import { Fifo, type NodeId, put } from '../../engine/index.js';
+import { runInCleanContext } from '../../shared/index.js';
 import { type HandlerCost, type SliceClock, TimeSlice } from './time-slice.js';
 
 /** What each waiting queue may use in one round, ms. One that takes longer sits out the next rounds. */

@@ -1,6 +1,6 @@
-import type { BroadcastMeta, HandlerLoad, MissedInfo, NodeId } from '../../../engine/index.js';
-import { type Clock, describeValue, hasRoom, type Log, maskKey, ThrottledWarning } from '../../../shared/index.js';
-import type { IncomingGroupEvent } from '../../routing/directory/own-groups.js';
+import type { BroadcastMeta, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
+import { type Clock, describeValue, hasRoom, type Log, maskKey, ThrottledWarning } from '../../shared/index.js';
+import type { IncomingGroupEvent } from '../routing/directory/own-groups.js';
 import type { HandlerScheduler } from '../scheduling/handler-scheduler.js';
 import { BacklogShares, STOP_SLOWING_MS } from './backlog-shares.js';
 import { HandlerQueue, type WaitingEvent } from './handler-queue.js';

@@ -1,8 +1,8 @@
-import { type BroadcastMeta, Fifo } from '../../../engine/index.js';
-import { runInCleanContext } from '../../../shared/index.js';
-import type { IncomingGroupEvent } from '../../routing/directory/own-groups.js';
-import { WaitingLine } from '../../messaging/waiting-line.js';
-import type { Meter } from '../../monitoring/statistics/meter.js';
+import { type BroadcastMeta, Fifo } from '../../engine/index.js';
+import { runInCleanContext } from '../../shared/index.js';
+import type { IncomingGroupEvent } from '../routing/directory/own-groups.js';
+import { WaitingLine } from '../messaging/waiting-line.js';
+import type { Meter } from '../monitoring/statistics/meter.js';
 import type { HandlerScheduler, ReadyQueue } from '../scheduling/handler-scheduler.js';
 import { HandlerCost } from '../scheduling/time-slice.js';
 

@@ -1,8 +1,8 @@
 // On a real event loop, a handler's time is known only after its promise callbacks. Simulated nodes have none.
 import { beforeEach, expect, it } from 'vitest';
-import { ArrivingBurst } from '../../../../lib/runtime/handlers/scheduling/arriving-burst.js';
-import { HandlerScheduler } from '../../../../lib/runtime/handlers/scheduling/handler-scheduler.js';
-import { HandlerCost } from '../../../../lib/runtime/handlers/scheduling/time-slice.js';
+import { ArrivingBurst } from '../../../../lib/runtime/scheduling/arriving-burst.js';
+import { HandlerScheduler } from '../../../../lib/runtime/scheduling/handler-scheduler.js';
+import { HandlerCost } from '../../../../lib/runtime/scheduling/time-slice.js';
 
 let clock, now, reactions, turns, scheduler, started, parked, owedMs;
 

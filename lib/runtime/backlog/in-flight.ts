@@ -1,4 +1,4 @@
-import * as system from '../../network/system-timers.js';
+import * as system from '../network/system-timers.js';
 
 /** Counts what runs, and waits for it to end. */
 export class InFlight {
