@@ -16,7 +16,7 @@ export class ClusterStart {
     this.startedAt = parts.scheduler.now();
   }
 
-  memberChanged(id: NodeId, now: number): void {
+  reviewMember(id: NodeId, now: number): void {
     const { engine, messenger, settings } = this.parts;
     const member = engine.member(id);
     if (member === undefined || !messenger.isLive(id)) return;

@@ -24,7 +24,7 @@ export class ProfilesAtClose {
   }
 
   /** A member that is down stays awaited, since it may be this node that is cut off. */
-  memberChanged(id: NodeId): void {
+  reviewMember(id: NodeId): void {
     const { engine, directory } = this.parts;
     if (!directory.isOutdated(id) || engine.member(id)?.state === 'left') this.authors.delete(id);
   }

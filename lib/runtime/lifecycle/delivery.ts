@@ -24,9 +24,10 @@ import { FarewellFetcher } from '../delivery/receiving/farewell-fetcher.js';
 import { FarewellKeeper } from '../delivery/receiving/farewell-keeper.js';
 import { Notices } from '../delivery/messages/notices.js';
 import type { WaitingDelivery } from '../monitoring/statistics/delivery-table.js';
+import type { MemberListener } from '../members/member-listener.js';
 
 /** Connects the parts that deliver events on a running node, and tells them of changes of members and of this node. */
-export class Delivery {
+export class Delivery implements MemberListener {
   readonly sender: DirectSender;
   readonly receiver: DirectReceiver;
   readonly gossip: GossipSender;
@@ -91,7 +92,7 @@ export class Delivery {
       if (message.kind === Kind.groupRefused) this.services.wake();
     });
     const own = parts.handlers.groups;
-    own.onPlainChange = () => this.services.memberChanged(sender.self);
+    own.onPlainChange = () => this.services.reviewMember(sender.self);
     own.onChange = () => {
       this.groupReceiver.joinedAt = parts.scheduler.now();
       this.updateGroups(sender.self);
@@ -217,8 +218,8 @@ export class Delivery {
   /** Must be called after the router was invalidated for a member's profile, or this node's. */
   private updateGroups(id: NodeId): void {
     this.emitter.requestPatterns.reset();
-    this.groups.memberChanged(id);
-    this.services.memberChanged(id);
+    this.groups.reviewMember(id);
+    this.services.reviewMember(id);
     this.groupSender.wake();
   }
 }

@@ -117,12 +117,12 @@ it.each([
 function recordLeavesOfAwaitedMembers(node) {
   const { profilesAtClose } = node['running'].messaging.events.groups;
   const { engine, directory } = profilesAtClose.parts;
-  const memberChanged = profilesAtClose.memberChanged.bind(profilesAtClose);
+  const reviewMember = profilesAtClose.reviewMember.bind(profilesAtClose);
   const ids = [];
-  profilesAtClose.memberChanged = id => {
+  profilesAtClose.reviewMember = id => {
     const isAwaited = profilesAtClose.authors.has(id) && directory.isOutdated(id);
     if (isAwaited && engine.member(id)?.state === 'left') ids.push(id);
-    memberChanged(id);
+    reviewMember(id);
   };
   return ids;
 }

@@ -153,7 +153,7 @@ export class ReplicaOutcomes {
   }
 
   /** Ends the wait for the events that the member was not sent, if it is down or no longer handles them. */
-  memberChanged(id: NodeId, handles: (pattern: string) => boolean): void {
+  reviewMember(id: NodeId, handles: (pattern: string) => boolean): void {
     const { messenger, engine } = this.parts;
     const isDown = !messenger.isLive(id) && engine.member(id)?.state !== 'left';
     for (const event of this.eventsAt(id)) {

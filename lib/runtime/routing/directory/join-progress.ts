@@ -1,7 +1,8 @@
-import { type GwyhEngine, Timer } from '../../../engine/index.js';
+import { type GwyhEngine, type MemberEvent, Timer } from '../../../engine/index.js';
 import type { JoinState } from '../../members/join-state.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
 import { SILENCE_MS } from '../../monitoring/warnings/connection-warnings.js';
+import type { MemberListener } from '../../members/member-listener.js';
 
 /** How long a request waits for a member or a name that may just have been announced. */
 export const PROPAGATION_MS = 250;
@@ -32,7 +33,7 @@ export type JoinPhase = 'joining' | 'unanswered' | 'comparing' | 'joined';
  * `wasListConfirmed()` is a different question: whether the node has once had all that a link knew. That usually holds
  * while the phase is still `joining`, and it stays so when a node that has lost its links joins again.
  */
-export class JoinProgress {
+export class JoinProgress implements MemberListener {
   private isListConfirmed = false;
   private readyAt = Infinity;
   private joiningUntil = Infinity;
@@ -56,7 +57,7 @@ export class JoinProgress {
     this.compareMembers(now);
   }
 
-  memberChanged(now: number): void {
+  memberChanged(_event: MemberEvent, now: number): void {
     // The member list arrives in pages, some of them after the node is ready.
     if (now >= this.readyAt && now < this.joiningUntil)
       this.joiningUntil = Math.min(now + PROPAGATION_MS, this.readyAt + JOIN_MS);

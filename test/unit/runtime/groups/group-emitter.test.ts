@@ -163,7 +163,7 @@ describe('the profiles that a closing emitter awaits', () => {
     ['is of a member that is down', '2 members.', () => (members[0].state = 'down')],
   ])('if one %s, are reported once as those of %s', (_, text, act) => {
     act();
-    profiles.memberChanged('a');
+    profiles.reviewMember('a');
     profiles.giveUp();
     profiles.addOutdated();
     profiles.giveUp();

@@ -48,8 +48,8 @@ describe('the parts of a running node hear', () => {
       'of a member that is down',
       () => messaging.memberChanged({ type: 'down', member }),
       `repeatNeeds.reset client.routesChanged directory.memberChanged reachability.memberChanged
-       events.sender.memberChanged events.farewells.memberChanged events.groups.memberChanged
-       events.services.memberChanged events.groupSender.wake events.groupSender.memberDown`,
+       events.sender.memberChanged events.farewells.memberChanged events.groups.reviewMember
+       events.services.reviewMember events.groupSender.wake events.groupSender.memberDown`,
     ],
     [
       "of a change of the node's handlers",

@@ -20,10 +20,10 @@ function skipAndReturn(count, peakMemberCount, pattern = 'a') {
     },
   });
   const ids = Array.from({ length: count }, (_, i) => String(i));
-  for (const id of ids) replicas.memberChanged(id);
+  for (const id of ids) replicas.reviewMember(id);
   replicas.skip('shop', pattern, undefined);
   state = 'up';
-  for (const id of ids) replicas.memberChanged(id);
+  for (const id of ids) replicas.reviewMember(id);
   return told;
 }
 

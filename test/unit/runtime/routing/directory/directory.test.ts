@@ -52,7 +52,7 @@ function createDirectory() {
     hearOf: (author, from) => receive(from, Kind.have, encodeReferences([{ author, version: 1 }])),
     setState(id, state) {
       Object.assign(engine.member(id), { state, changedAt: network.now() });
-      directory.memberChanged(id);
+      directory.memberChanged({ type: state, member: engine.member(id) });
     },
     /** Lets time pass, and returns the authors that were named to the member since the last call. */
     namedTo(id, kind, ms = 5_000) {

@@ -90,7 +90,7 @@ function setUp(size = 4) {
     },
     setState(number, state) {
       Object.assign(member(idOf(number)), { state, changedAt: network.now() });
-      directory.memberChanged(idOf(number));
+      directory.memberChanged({ type: state, member: member(idOf(number)) });
     },
     /** Lets time pass. Returns receiver, author and version of each reference since the last call. */
     references(kind, ms = 0) {

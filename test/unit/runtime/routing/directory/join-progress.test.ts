@@ -37,7 +37,7 @@ it.each([
   [{ expectsPeers: () => false }, 1_000, 'joined', false, true],
 ])('a node with %j that is not ready at %i ms is %s', (options, now, ...expected) => {
   const { join } = setUp(options);
-  join.memberChanged(1_000);
+  join.memberChanged({ type: 'up' }, 1_000);
   expect([join.phase(now), join.isJoining(now), join.knowsAllMembers(now)]).toEqual(expected);
 });
 
@@ -50,7 +50,7 @@ describe('a ready node', () => {
   ])('is joining until its list has not grown for 250 ms, or for 5 s (%#)', (changes, until) => {
     const { join } = setUp();
     join.ready(1_000);
-    for (const now of changes) join.memberChanged(now);
+    for (const now of changes) join.memberChanged({ type: 'up' }, now);
     expect([until - 1, until].map(now => join.isJoining(now))).toEqual([true, false]);
   });
 
