@@ -1,0 +1,73 @@
+// Real memory can be measured only in a process that does nothing else.
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it } from 'vitest';
+
+const MAX_BYTES = 8 * 2 ** 20;
+
+const PRELUDE = `
+  import { randomBytes } from 'node:crypto';
+  import { GwyhCache, GwyhKeyvStore } from 'nestjs-gwyh/cache';
+  import { GwyhNode } from 'nestjs-gwyh/node';
+  import { VirtualNetwork } from 'nestjs-gwyh/testing';
+  const node = new GwyhNode({ network: new VirtualNetwork(), peers: [], logger: { log() {}, warn() {}, error() {} } });
+  await node.start();
+  const options = { maxBytes: ${MAX_BYTES}, maxEntries: 10_000_000 };
+  function usedBytes() {
+    gc();
+    gc();
+    const { heapUsed, arrayBuffers } = process.memoryUsage();
+    return heapUsed + arrayBuffers;
+  }
+  async function growthOf(count, step) {
+    const before = usedBytes();
+    for (let i = 0; i < count; i++) await step(i);
+    return usedBytes() - before;
+  }`;
+
+async function run(program) {
+  const args = ['--expose-gc', '--input-type=module', '--eval', PRELUDE + program];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: join(import.meta.dirname, '../../..') });
+  return JSON.parse(stdout);
+}
+
+it('a full cache takes at most 1.3 times maxBytes, whatever its values are', async () => {
+  const sizes = await run(`
+    const text = (end, length = 4_000) => Buffer.from(randomBytes(length).toString('hex') + end).toString();
+    const row = id => ({ id, name: text('', 10), about: text('€', 100), price: id / 3, createdAt: new Date() });
+    const values = {
+      ascii: () => text(''),
+      latin1: () => text('é'.repeat(2_000)),
+      twoByte: () => text('€'),
+      buffers: () => Buffer.alloc(8_000, 1),
+      rows: () => Array.from({ length: 15 }, (_, id) => row(id)),
+    };
+    const sizes = {};
+    // All stay open: a closed cache that is collected late would offset the growth of the next.
+    globalThis.caches = [];
+    for (const [name, load] of Object.entries(values)) {
+      const cache = new GwyhCache(node, { ...options, namespace: name });
+      caches.push(cache);
+      sizes[name] = await growthOf(1_500, i => cache.wrap('key:' + i, load));
+    }
+    const store = new GwyhKeyvStore(node, { ...options, invalidateOnSet: false });
+    sizes.keyv = await growthOf(1_500, i => store.set('key:' + i, values.twoByte()));
+    console.log(JSON.stringify(sizes));`);
+  expect(Object.keys(sizes)).toHaveLength(6);
+  const shares = Object.entries(sizes).map(([name, bytes]) => [name, bytes / MAX_BYTES]);
+  expect(shares.filter(([, share]) => share < 0.6 || share > 1.3)).toEqual([]);
+});
+
+it('an empty cache stops growing with further invalidations and misses, whatever maxEntries is', async () => {
+  const growth = await run(`
+    // Nothing is sent, so that only the caches grow.
+    const open = node.channel.bind(node);
+    node.channel = (...args) => ({ ...open(...args), broadcast: async () => {} });
+    const [cache, store] = [new GwyhCache(node, options), new GwyhKeyvStore(node, options)];
+    let count = 0;
+    const step = key => Promise.all([cache.invalidate(key), store.delete(key), store.get(key)]);
+    await growthOf(20_000, () => step('order:' + count++));
+    console.log(await growthOf(20_000, () => step('order:' + count++)));`);
+  expect(growth).toBeLessThan(2 ** 20);
+});

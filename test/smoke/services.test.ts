@@ -1,4 +1,0 @@
-import { seedsUpTo } from '../support/seeds.js';
-import { testServices } from '../simulation/delivery/services-suite.js';
-
-testServices(seedsUpTo(1));
