@@ -1,5 +1,6 @@
 import type { ConsumerDeserializer } from '@nestjs/microservices';
 import type { Log } from '../../shared/index.js';
+import type { GracePeriod } from '../options/grace-period.js';
 import type { GwyhContext } from './gwyh.context.js';
 
 /** What the handlers of events, queue groups and requests need from their server. */
@@ -9,6 +10,7 @@ export interface HandlerHost {
   readonly payloads: 'lenient' | 'strict' | 'json';
   readonly concurrency: number | undefined;
   readonly maxHandlerBacklogBytes: number;
+  readonly gracePeriod: GracePeriod;
   /** Calls `run` between the server's processing hooks. */
   withHooks(context: GwyhContext, run: () => Promise<void>): unknown;
 }

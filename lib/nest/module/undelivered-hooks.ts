@@ -12,7 +12,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import type { Log } from '../../shared/index.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutOrderingKey } from '../codec/ordering-key-header.js';
-import { DEFAULT_GRACE_PERIOD_MS } from '../options/gwyh.constants.js';
+import { GracePeriod } from '../options/grace-period.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 
@@ -61,13 +61,10 @@ export class UndeliveredHooks {
   }
 
   async finish(): Promise<void> {
-    const { gracePeriodMs = DEFAULT_GRACE_PERIOD_MS } = this.settings;
+    const gracePeriod = new GracePeriod(this.settings.gracePeriodMs);
     this.reportPending();
-    if (await this.running.settled(gracePeriodMs)) return;
-    this.logger.warn(
-      'GWYH_SHUTDOWN_HANDLERS_RUNNING',
-      `${this.running.size} calls of @OnGwyhUndelivered() are still running after ${gracePeriodMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
-    );
+    if (await this.running.settled(gracePeriod.totalMs)) return;
+    gracePeriod.warnOfRunning(this.running.size, 'calls of @OnGwyhUndelivered()', this.logger);
   }
 
   private add(loss: Loss): void {

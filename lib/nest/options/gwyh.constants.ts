@@ -8,6 +8,3 @@ export const GWYH_TRANSPORT = Symbol('gwyh');
 
 /** Context of gwyh's lines in the Nest log. */
 export const GWYH_LOG_CONTEXT = 'Gwyh';
-
-/** As on Nest's NATS transport. */
-export const DEFAULT_GRACE_PERIOD_MS = 10_000;

@@ -11,6 +11,7 @@ import {
 import { nestReportsHandlerErrors } from '../../../../lib/nest/internals/logged-errors.js';
 import { expectInit } from '../../../../lib/nest/module/init-warning.js';
 import { KillDeadline } from '../../../../lib/nest/module/kill-deadline.js';
+import { GracePeriod } from '../../../../lib/nest/options/grace-period.js';
 import { internalsOf } from '../../../../lib/runtime/node-internals.js';
 import { moduleOf, startCluster } from '../applications.js';
 import { MemoryLogger } from '../memory-logger.js';
@@ -116,7 +117,7 @@ it.each([
   vi.useFakeTimers();
   onTestFinished(() => vi.useRealTimers());
   const onNear = vi.fn<(...args) => unknown>();
-  const deadline = new KillDeadline(gracePeriodMs, onNear);
+  const deadline = new KillDeadline(new GracePeriod(gracePeriodMs).killNearMs, onNear);
   const answers = [true, false];
   deadline.waiveWhile(() => answers.shift());
   const counts = [ms, ms - 1, 1].map(step => {

@@ -146,7 +146,7 @@ describe('a drain', () => {
 describe('the wait for the event loop', () => {
   it('takes half of a long grace period for all steps together, without the time between them', async () => {
     script.hasReadyFrom = until(1_000);
-    await end(Promise.all([shutdown.drainLoopBacklog(12_000), shutdown.drainLoopBacklog()]));
+    await end(Promise.all([shutdown.drainLoopBacklog(6_000), shutdown.drainLoopBacklog()]));
     await pass(500);
     script.hasReadyFrom = always;
     const second = shutdown.drainLoopBacklog();
@@ -203,8 +203,8 @@ describe('a close', () => {
 
   it.each([
     [30_000, undefined, []],
-    [100, 10_000, []],
-    [Infinity, 10_000, [5_000]],
+    [100, 5_000, []],
+    [Infinity, 5_000, [5_000]],
   ])('whose last handlers wait %d ms, with the grace period %s, abandons them at %j', async (ms, graceMs, times) => {
     await shutdown.finishLoopBacklog(graceMs);
     script.hasReadyFrom = time => state.hasReached('leaving') && time < ms;
