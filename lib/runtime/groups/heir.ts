@@ -3,9 +3,11 @@ import { Kind, NO_BYTES } from '../messaging/messages.js';
 import { DEAD_LETTER_LANE, decodeDeadLetter } from './base/dead-letter-messages.js';
 import type { LossListener } from './base/lost-events.js';
 
+type HeirParts = Pick<MessagingParts, 'engine' | 'handlers' | 'messenger' | 'shutdown'>;
+
 /** Passes the application the dead letters of closing and departed instances of its service. Their last owners have counted them. */
 export class Heir {
-  constructor(private readonly parts: MessagingParts & LossListener) {
+  constructor(private readonly parts: HeirParts & LossListener) {
     const { messenger } = parts;
     messenger.on([Kind.deadLetter], ({ from, id, body }) => {
       const answer = this.take(body);

@@ -10,7 +10,7 @@ export class ProfilesAtClose {
   /** An application closes in two steps, and must not wait for the same profiles in both. */
   private hasGivenUp = false;
 
-  constructor(private readonly parts: MessagingParts) {}
+  constructor(private readonly parts: Pick<MessagingParts, 'directory' | 'engine' | 'settings'>) {}
 
   get size(): number {
     return this.authors.size;

@@ -10,7 +10,7 @@ export class Witness {
   private readonly records = new Map<NodeId, AdoptionRecord & { readonly name: string }>();
 
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: Pick<MessagingParts, 'engine' | 'labels' | 'messenger'>,
     private readonly lost: LostEvents,
     onRecord: (from: NodeId, record: AdoptionRecord) => void,
   ) {

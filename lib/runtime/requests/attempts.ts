@@ -1,6 +1,6 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
-import type { Attempt, Call } from './call.js';
-import { Attempts } from '../routing/attempts.js';
+import type { Attempt, Call, RequestParts } from './call.js';
+import { Attempts, type AttemptsParts } from '../routing/attempts.js';
 import type { AttemptOutcome } from '../routing/load-balancing/candidate.js';
 import { Kind } from '../messaging/messages.js';
 import type { Target } from '../routing/load-balancing/router.js';
@@ -9,7 +9,7 @@ import type { Target } from '../routing/load-balancing/router.js';
 const PROBE_MS = 200;
 
 /** The attempts of requests. An attempt's id is also its lane, and an idempotent request can have two attempts. */
-export class RequestAttempts extends Attempts<Call> {
+export class RequestAttempts extends Attempts<Call, Pick<RequestParts, 'messenger'> & AttemptsParts> {
   /** Called at intervals while a silent or swamped member has attempts that may be repeated. */
   onSilent: ((id: NodeId, now: number) => void) | undefined;
   private readonly probeTimer = new Timer(now => this.probe(now));

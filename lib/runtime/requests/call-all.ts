@@ -2,7 +2,7 @@ import { type NodeId, Timer } from '../../engine/index.js';
 import { GwyhClosedError } from '../../shared/index.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { isVisitor } from '../members/visitor.js';
-import { failureError, type RequestParts } from './call.js';
+import { type CallParts, failureError, type RequestParts } from './call.js';
 import { NO_BYTES } from '../messaging/messages.js';
 import type { Query } from './query.js';
 import type { RequestClient } from './request-client.js';
@@ -28,7 +28,7 @@ export class AllCaller {
   private readonly waiting = new Set<(error: unknown) => void>();
 
   constructor(
-    private readonly parts: RequestParts,
+    private readonly parts: Pick<RequestParts, 'describe' | 'join'> & CallParts,
     private readonly client: RequestClient,
   ) {}
 

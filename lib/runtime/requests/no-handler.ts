@@ -6,8 +6,13 @@ import type { MessagingParts } from '../routing/messaging-parts.js';
 import type { Query } from './query.js';
 import { GwyhNoHandlerError } from './request-errors.js';
 
+export type NoHandlerParts = Pick<
+  MessagingParts,
+  'directory' | 'engine' | 'labels' | 'messenger' | 'reachability' | 'router' | 'scheduler'
+>;
+
 /** The error for a request that no member serves. @param member the one that was named, or that refused it last. */
-export function noHandlerError(parts: MessagingParts, query: Query, member: NodeId | undefined): GwyhNoHandlerError {
+export function noHandlerError(parts: NoHandlerParts, query: Query, member: NodeId | undefined): GwyhNoHandlerError {
   const { handler, service } = query;
   const asked = member === undefined ? membersOf(parts, service) : [member];
   const reason = asked.some(id => isRunning(parts, query, id)) ? 'unknownPattern' : 'noMember';
@@ -18,7 +23,7 @@ export function noHandlerError(parts: MessagingParts, query: Query, member: Node
   return new GwyhNoHandlerError(handler.name, member, problem, member && parts.labels.labelOf(member), reason);
 }
 
-function explainForService({ directory }: MessagingParts, service: string, runs: boolean): string {
+function explainForService({ directory }: NoHandlerParts, service: string, runs: boolean): string {
   const fix = runs
     ? 'Check the name, and that the service sets "requests".'
     : 'Its members are starting, shutting down, or outside the given zones or tags.';
@@ -26,7 +31,7 @@ function explainForService({ directory }: MessagingParts, service: string, runs:
   return directory.explainAbsence(service) ?? unserved;
 }
 
-function membersOf({ messenger, engine, directory }: MessagingParts, service: string | undefined): NodeId[] {
+function membersOf({ messenger, engine, directory }: NoHandlerParts, service: string | undefined): NodeId[] {
   if (service === undefined) return [];
   return [messenger.self, ...engine.members]
     .map(({ id }) => id)
@@ -34,7 +39,7 @@ function membersOf({ messenger, engine, directory }: MessagingParts, service: st
 }
 
 /** Whether the member would serve the name if it had a handler. A deploy must not make a known name look unknown. */
-function isRunning({ directory, reachability, router, scheduler }: MessagingParts, query: Query, id: NodeId): boolean {
+function isRunning({ directory, reachability, router, scheduler }: NoHandlerParts, query: Query, id: NodeId): boolean {
   const { catalog } = directory.profileOf(id);
   if (reachability.isDraining(id) || catalog.isWithdrawn) return false;
   const isInScope = typeof router.check({ ...query, mustAdvertise: false }, id, scheduler.now()) !== 'string';

@@ -10,7 +10,7 @@ const MAX_ERROR_BYTES = 1_024;
 
 /** What a request needs from its server. */
 export interface ReplySink {
-  readonly parts: RequestParts;
+  readonly parts: Pick<RequestParts, 'onListenerError' | 'settings'>;
   readonly replies: {
     admits(request: ServedRequest, bytes: number): boolean;
     isWritable(request: ServedRequest): boolean;

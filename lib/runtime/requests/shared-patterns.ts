@@ -11,7 +11,7 @@ export class SharedPatterns {
   private readonly checked = new Set<Balancer>();
   private readonly warned = new Set<string>();
 
-  constructor(private readonly parts: RequestParts) {}
+  constructor(private readonly parts: Pick<RequestParts, 'directory' | 'settings' | 'sharedNames'>) {}
 
   /** Must be called when the members or a profile change. */
   invalidate(): void {

@@ -11,12 +11,14 @@ interface Handlers {
   readonly groups: ReadonlySet<string>;
 }
 
+type NamesParts = Pick<MessagingParts, 'directory' | 'engine' | 'handlers' | 'labels' | 'messenger' | 'settings'>;
+
 /** Warns once per service name that different applications seem to share. */
 export class SharedServiceNames {
   private readonly warned = new Set<string>();
   private readonly handlers = new WeakMap<Catalog, Handlers>();
 
-  constructor(private readonly parts: Omit<MessagingParts, 'pump' | 'meters'>) {}
+  constructor(private readonly parts: NamesParts) {}
 
   /** Compares this node with the member. A name that was set by hand may be shared on purpose, by web and worker. */
   profileChanged(id: NodeId): void {

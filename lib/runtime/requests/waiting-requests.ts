@@ -16,7 +16,10 @@ const FAIR_AFTER_MS = 500;
 const STUCK_CHECK_MS = 1_000;
 const STUCK_WARNING_MS = 60_000;
 
-type WaitingParts = Pick<RequestParts, 'diagnostics' | 'handlerScheduler' | 'messenger' | 'scheduler' | 'settings'>;
+export type WaitingParts = Pick<
+  RequestParts,
+  'diagnostics' | 'handlerScheduler' | 'messenger' | 'scheduler' | 'settings'
+>;
 
 /**
  * Holds requests until their handlers can start: first behind their caller's earlier events, and then for a `concurrency`

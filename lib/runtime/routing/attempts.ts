@@ -24,13 +24,15 @@ export function isWritten({ queued }: Pick<Attempt<unknown>, 'queued'>): boolean
   return queued === undefined || queued.state === 'written';
 }
 
+export type AttemptsParts = Pick<MessagingParts, 'engine' | 'reachability' | 'scheduler'>;
+
 /** The calls that this node has handed to members. Keeps them alive, and tells the balancers how they end. */
-export abstract class Attempts<Call> {
+export abstract class Attempts<Call, Parts extends AttemptsParts> {
   private readonly byId = new Map<number, Attempt<Call>>();
   private lastId = 0;
   private readonly keepAliveTimer = new Timer(now => this.keepAlive(now));
 
-  constructor(protected readonly parts: MessagingParts) {}
+  constructor(protected readonly parts: Parts) {}
 
   get(id: number): Attempt<Call> | undefined {
     return this.byId.get(id);

@@ -14,7 +14,7 @@ import type { MemberLabels } from '../monitoring/warnings/member-labels.js';
 import type { Reachability } from './load-balancing/reachability.js';
 import type { Router } from './load-balancing/router.js';
 
-/** What requests and events share on a running node. */
+/** What requests and events share on a running node. Each class picks what it uses. */
 export interface MessagingParts {
   readonly settings: NodeSettings;
   readonly engine: GwyhEngine;

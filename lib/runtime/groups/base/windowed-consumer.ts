@@ -7,18 +7,20 @@ import { Consumer, MEMORY_SHARE, NO_PROGRESS_MS } from '../../delivery/pacing/co
 const WINDOW_EVENTS = 1_024;
 const WINDOW_BYTES = 4_194_304;
 
+export type ConsumerParts = Pick<MessagingParts, 'messenger' | 'reachability' | 'settings'>;
+
 /**
  * A queue group or a replica: a consumer whose events take memory until it reports their outcome. Times are monotonic
  * ms.
  */
-export abstract class WindowedConsumer extends Consumer implements Account {
+export abstract class WindowedConsumer<Parts extends ConsumerParts> extends Consumer implements Account {
   /** Memory of the unfinished events. */
   bytes = 0;
   /** When an event last ended, or the first one after a pause was emitted. */
   progressAt = 0;
 
   constructor(
-    protected readonly parts: MessagingParts,
+    protected readonly parts: Parts,
     private readonly budget: MemoryBudget,
   ) {
     super();

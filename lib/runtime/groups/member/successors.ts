@@ -19,7 +19,7 @@ export class Successors {
   private readonly timer = new Timer(() => this.startDue());
 
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: Pick<MessagingParts, 'messenger' | 'scheduler'>,
     private readonly start: (event: HeldEvent) => void,
   ) {}
 

@@ -1,6 +1,6 @@
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
-import { WindowedConsumer } from '../base/windowed-consumer.js';
+import { WindowedConsumer, type ConsumerParts } from '../base/windowed-consumer.js';
 
 interface Route {
   readonly hasMember: boolean;
@@ -9,16 +9,18 @@ interface Route {
   isBlockedBy(callers: number): boolean;
 }
 
+type BlockedEventsParts = Pick<MessagingParts, 'scheduler'> & ConsumerParts;
+
 /**
  * The events of a route that wait for an earlier one of their key. They have a window of their own, so that a slow key
  * delays no emit of another key. Times are monotonic ms.
  */
-export class BlockedEvents extends WindowedConsumer {
+export class BlockedEvents extends WindowedConsumer<BlockedEventsParts> {
   size = 0;
 
   constructor(
     private readonly route: Route,
-    parts: MessagingParts,
+    parts: BlockedEventsParts,
     budget: MemoryBudget,
   ) {
     super(parts, budget);

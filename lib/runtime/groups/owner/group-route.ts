@@ -6,7 +6,7 @@ import { groupHandlerName } from '../../messaging/group-messages.js';
 import type { Destination } from '../base/known-groups.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 import { BlockedEvents } from './blocked-events.js';
-import { WindowedConsumer } from '../base/windowed-consumer.js';
+import { WindowedConsumer, type ConsumerParts } from '../base/windowed-consumer.js';
 
 /** After a refusal, the number of events that a member gets at a time grows by this much with each finished one. */
 const LIMIT_GAIN = 1 / 8;
@@ -25,8 +25,10 @@ interface Load {
   limit: number;
 }
 
+export type RouteParts = Pick<MessagingParts, 'labels' | 'router' | 'scheduler'> & ConsumerParts;
+
 /** The unfinished events of one destination. Times are monotonic ms. */
-export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
+export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer<RouteParts> {
   readonly group: string;
   readonly query: RouteQuery & { startedAt: number };
   /** Routes with the same value share the order of a key. */
@@ -46,7 +48,7 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
 
   constructor(
     readonly destination: Destination,
-    parts: MessagingParts,
+    parts: RouteParts,
     budget: MemoryBudget,
     private readonly receiver: { countRunning(group: string): number },
   ) {

@@ -12,7 +12,11 @@ interface Sender {
  * Moves the events that a slow link has kept from a draining member for half of `closeTimeoutMs`. They would keep the
  * member busy until it is killed. Moving them sooner would cost every burst its order.
  */
-export function moveUntransmittedLater(parts: MessagingParts, sender: Sender, member: NodeId): void {
+export function moveUntransmittedLater(
+  parts: Pick<MessagingParts, 'scheduler' | 'settings'>,
+  sender: Sender,
+  member: NodeId,
+): void {
   const timer = new Timer(() => {
     for (const attempt of sender.to(member)) {
       const { route } = attempt.call;

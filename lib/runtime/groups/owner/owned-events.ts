@@ -5,7 +5,7 @@ import { MemoryBudget } from '../../messaging/memory-budget.js';
 import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import { AdoptionReports } from './adoption-reports.js';
 import { DeadLetterForwarder } from './dead-letter-forwarder.js';
-import { Dispatcher, type DispatcherHost } from './dispatcher.js';
+import { Dispatcher, type DispatcherHost, type DispatcherParts } from './dispatcher.js';
 import { EventRoom, explainFull } from './event-room.js';
 import { KeyOrder } from './key-order.js';
 import type { Destination, KnownGroups } from '../base/known-groups.js';
@@ -13,6 +13,8 @@ import type { LostEvents } from '../base/lost-events.js';
 import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent, type OutgoingRoute } from './outgoing-event.js';
 import { Pauses } from './pauses.js';
 import { RouteTable } from './route-table.js';
+
+export type OwnedEventsParts = Pick<MessagingParts, 'directory' | 'engine' | 'handlers' | 'labels'> & DispatcherParts;
 
 /** Accounts for this node's unfinished events from their admission to their end, and holds those that no member has. */
 export class OwnedEvents {
@@ -30,7 +32,7 @@ export class OwnedEvents {
 
   /** @param host is also told of each event that ends. */
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: OwnedEventsParts,
     private readonly lost: LostEvents,
     receiver: { countRunning(group: string): number },
     private readonly known: KnownGroups,

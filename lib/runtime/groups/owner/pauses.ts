@@ -9,7 +9,7 @@ export class Pauses {
 
   /** @param onEnd called with an event whose pause is over. */
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: Pick<MessagingParts, 'scheduler' | 'settings'>,
     private readonly onEnd: (event: OutgoingEvent) => void,
   ) {}
 

@@ -19,7 +19,7 @@ type Batch = Map<string, { service: string; eventId: string; cause: UnstoredCaus
 export class UnstoredWarnings {
   private readonly batches: Coalescer<Batch>;
 
-  constructor(private readonly parts: MessagingParts) {
+  constructor(private readonly parts: Pick<MessagingParts, 'scheduler' | 'settings'>) {
     this.batches = new Coalescer<Batch>(parts.scheduler, {
       collectMs: 0,
       intervalMs: LOG_INTERVAL_MS,

@@ -14,7 +14,7 @@ import {
 import type { Consumer } from '../../delivery/pacing/consumer.js';
 import type { Pacer } from '../../delivery/pacing/pacer.js';
 import type { ServiceReceiver } from '../../delivery/receiving/service-receiver.js';
-import { WindowedConsumer } from '../base/windowed-consumer.js';
+import { WindowedConsumer, type ConsumerParts } from '../base/windowed-consumer.js';
 
 /** A closing emitter asks its replicas at this interval which events they have, ms. */
 const CLOSING_CHECK_MS = 10;
@@ -37,15 +37,17 @@ export interface LoggedEvent {
   };
 }
 
+type ReplicaParts = Pick<MessagingParts, 'labels'> & ConsumerParts;
+
 /** The unfinished events at one replica. */
-class Replica extends WindowedConsumer {
+class Replica extends WindowedConsumer<ReplicaParts> {
   readonly events = new Map<number, LoggedEvent>();
   /** The ids of the events that it may not have been sent yet. */
   private readonly unsent = new Fifo<number>();
 
   constructor(
     readonly id: NodeId,
-    parts: MessagingParts,
+    parts: ReplicaParts,
     budget: MemoryBudget,
     private readonly receiver: ServiceReceiver,
   ) {
@@ -85,6 +87,8 @@ class Replica extends WindowedConsumer {
   }
 }
 
+type ReplicaOutcomesParts = Pick<MessagingParts, 'engine' | 'scheduler' | 'shutdown'> & ReplicaParts;
+
 /** Follows the logged events for one service until their plain handlers have ended. The log carries and repairs them. */
 export class ReplicaOutcomes {
   /** The number of outcomes that have been awaited so far, and that still are. */
@@ -94,7 +98,7 @@ export class ReplicaOutcomes {
   private readonly checkTimer = new Timer(() => this.check());
 
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: ReplicaOutcomesParts,
     private readonly pacer: Pacer,
     private readonly budget: MemoryBudget,
     private readonly receiver: ServiceReceiver,

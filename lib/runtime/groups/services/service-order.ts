@@ -20,7 +20,7 @@ export class ServiceOrder implements EventOrder {
   private requested: NodeId | undefined;
 
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: Pick<MessagingParts, 'messenger' | 'reachability' | 'router' | 'scheduler' | 'settings'>,
     private readonly dispatcher: Dispatcher,
     private readonly replicas: ServiceSender,
   ) {}
