@@ -24,13 +24,13 @@ export class Ending {
   }
 
   private review(now: number): void {
-    const { shutdown, settings, handlers } = this.parts;
+    const { shutdown, handlers } = this.parts;
     const { groupSender, services } = this.events;
     this.scheduler.after(this.timer, REVIEW_MS);
     // These steps wait for the events anyway, and give them up at their end.
     const isSettling = shutdown.hasReached('releasingEvents') && !shutdown.hasReached('awaitingDeadLetters');
     if (isSettling || shutdown.hasReached('refusingRequests')) return;
-    const cutoff = now - settings.closeTimeoutMs;
+    const cutoff = shutdown.overdueCutoff(now);
     if (shutdown.since('givingUp') <= cutoff) {
       groupSender.closing.giveUpStranded(cutoff, now);
       if (handlers.groups.takesDeadLetters()) services.giveUpWaiting(each => !each.confirm && each.emittedAt <= cutoff);

@@ -13,7 +13,7 @@ interface Sender {
  * member busy until it is killed. Moving them sooner would cost every burst its order.
  */
 export function moveUntransmittedLater(
-  parts: Pick<MessagingParts, 'scheduler' | 'settings'>,
+  parts: Pick<MessagingParts, 'scheduler' | 'shutdown'>,
   sender: Sender,
   member: NodeId,
 ): void {
@@ -23,5 +23,5 @@ export function moveUntransmittedLater(
       if (route.query.member === undefined && route.hasResponsiveMember) sender.move(attempt);
     }
   });
-  parts.scheduler.after(timer, parts.settings.closeTimeoutMs / 2);
+  parts.scheduler.after(timer, parts.shutdown.halfTimeoutMs);
 }
