@@ -1,3 +1,4 @@
+import type { ShutdownState } from '../base/shutdown-state.js';
 import { reloadKeyFile } from './key-sources.js';
 import { rawBytes } from './cluster-keys.js';
 import type { NodeSettings } from './node-settings.js';
@@ -7,8 +8,8 @@ import { Secret } from './secret.js';
 const POLL_MS = 1_000;
 
 /**
- * Applies changes of the key file. Polls the content, because `fs.watch()` misses symlink swaps and changes on network
- * file systems.
+ * Applies changes of the key file until the node closes. Polls the content, because `fs.watch()` misses symlink swaps
+ * and changes on network file systems.
  */
 export class KeyFileWatcher {
   /** Whether the file's current content was refused. */
@@ -17,11 +18,11 @@ export class KeyFileWatcher {
   /** The result of the last read, and whether it has been acted on. */
   private last: { outcome: Secret<string>; isHandled: boolean } | undefined;
   private cancel: (() => void) | undefined;
-  private isStopped = false;
 
   constructor(
     private readonly path: string,
     private readonly settings: Pick<NodeSettings, 'keys' | 'network' | 'logger'>,
+    private readonly shutdown: ShutdownState,
     private readonly rotateKeys: (keys: readonly string[]) => Promise<void>,
   ) {
     this.applied = settings.keys!;
@@ -29,19 +30,18 @@ export class KeyFileWatcher {
   }
 
   stop(): void {
-    this.isStopped = true;
     this.cancel?.();
   }
 
   private schedule(): void {
-    if (this.isStopped) return;
+    if (this.shutdown.hasReached('closing')) return;
     const { network } = this.settings;
     this.cancel = network.schedule(network.now() + POLL_MS, () => void this.poll().finally(() => this.schedule()));
   }
 
   private async poll(): Promise<void> {
     const result = await reloadKeyFile(this.path).catch((error: Error) => error.message);
-    if (result === undefined || this.isStopped) return;
+    if (result === undefined || this.shutdown.hasReached('closing')) return;
     const outcome = JSON.stringify(result);
     // Two reads must agree, because a half-written file can be valid.
     if (outcome !== this.last?.outcome.reveal()) {
@@ -73,7 +73,7 @@ export class KeyFileWatcher {
   }
 
   private refuse(reason: string): void {
-    if (this.isStopped) return;
+    if (this.shutdown.hasReached('closing')) return;
     this.isInvalid = true;
     this.settings.logger.warn(
       'GWYH_CONFIG_KEY_FILE_UNREADABLE',

@@ -24,7 +24,7 @@ export class LateJoin {
   /** The members that may show a late join, with the time that they had run beside this node by then. */
   private readonly candidates = new Map<Member, number>();
   private cancelCheck: (() => void) | undefined;
-  private isStopped = false;
+  private hasReported = false;
 
   constructor(
     private readonly clock: Clock,
@@ -40,7 +40,7 @@ export class LateJoin {
   }
 
   memberSeen(member: Member): void {
-    if (this.isStopped) return;
+    if (this.hasReported) return;
     const now = this.clock.now();
     const bothRanSince = Math.max(this.startedAt, now - this.host.uptimeOf(member));
     const apartMs = this.joinedAt - bothRanSince;
@@ -50,7 +50,6 @@ export class LateJoin {
   }
 
   stop(): void {
-    this.isStopped = true;
     this.cancelCheck?.();
   }
 
@@ -59,7 +58,7 @@ export class LateJoin {
     const instances = [...this.candidates].filter(([member]) => !this.host.isTool(member));
     this.candidates.clear();
     if (instances.length === 0) return;
-    this.stop();
+    this.hasReported = true;
     this.host.onLate(Math.max(...instances.map(([, apartMs]) => apartMs)));
   }
 }

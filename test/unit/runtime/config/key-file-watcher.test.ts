@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
+import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
 import { KeyFileWatcher } from '../../../../lib/runtime/config/key-file-watcher.js';
 import { Secret } from '../../../../lib/runtime/config/secret.js';
 import { secretVolume } from '../../../support/secret-volume.js';
@@ -19,7 +20,13 @@ function watch() {
     tick = callback;
     onScheduled?.();
   };
-  const watcher = new KeyFileWatcher(settings.keyFile, { ...settings, network: { now: () => 0, schedule } }, rotate);
+  const shutdown = new ShutdownState(0);
+  const watcher = new KeyFileWatcher(
+    settings.keyFile,
+    { ...settings, network: { now: () => 0, schedule } },
+    shutdown,
+    rotate,
+  );
   const poll = async times => {
     for (let i = 0; i < times; i++) {
       tick();
@@ -104,33 +111,38 @@ function watchWith(rotate) {
     return () => timers.delete(callback);
   };
   const settings = { keys: new Secret([OLD]), logger: { warn: code => warnings.push(code) } };
-  const watcher = new KeyFileWatcher(path, { ...settings, network: { now: () => 5, schedule } }, rotate);
+  const shutdown = new ShutdownState(0);
+  const watcher = new KeyFileWatcher(path, { ...settings, network: { now: () => 5, schedule } }, shutdown, rotate);
   update(`${OLD}\n${NEW}`);
   const tick = () => {
     const [callback] = timers.keys();
     timers.clear();
     callback();
   };
-  return { watcher, timers, warnings, tick };
+  const close = () => {
+    shutdown.enter('closing', 5);
+    watcher.stop();
+  };
+  return { close, timers, warnings, tick };
 }
 
-describe('a stopped watcher', () => {
+describe('the watcher of a closing node', () => {
   it('cancels its next read', () => {
-    const { watcher, timers } = watchWith(async () => {});
+    const { close, timers } = watchWith(async () => {});
     expect([...timers.values()]).toEqual([1_005]);
-    watcher.stop();
+    close();
     expect(timers.size).toBe(0);
   });
 
   it('neither warns of a rotation that fails meanwhile, nor reads again', async () => {
     let fail;
-    const { watcher, timers, warnings, tick } = watchWith(() => new Promise((_, reject) => (fail = reject)));
+    const { close, timers, warnings, tick } = watchWith(() => new Promise((_, reject) => (fail = reject)));
     tick();
     while (timers.size === 0) await setImmediate();
     tick();
     const isRotating = () => fail !== undefined;
     while (!isRotating()) await setImmediate();
-    watcher.stop();
+    close();
     fail(new Error('The node is closed.'));
     await setImmediate();
     expect([warnings, timers.size]).toEqual([[], 0]);
