@@ -28,10 +28,11 @@ describe('an event without links', () => {
     const { isOnly = false, hasJoined = false, pattern, zones, ...settings } = state;
     const { lab, parts, lost } = start({ deliverToSelf: undefined, ...settings });
     Object.assign(parts.joinState, { isOnlyInstance: () => isOnly, hasJoined });
+    const noteCause = vi.spyOn(parts.undelivered, 'noteCause');
     lab.listen([], CHANNEL);
     lab.emit(pattern, 1, zones);
     expect(lost).toHaveBeenCalledTimes(count);
-    expect([lab.counters.broadcastsUndelivered, parts.undelivered.haveOthersLeft]).toEqual([1, isOnly && hasJoined]);
+    expect([lab.counters.broadcastsUndelivered, noteCause.mock.calls]).toEqual([1, [[isOnly && hasJoined]]]);
   });
 
   it.each([

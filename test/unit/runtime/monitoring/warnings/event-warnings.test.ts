@@ -142,7 +142,9 @@ describe('events that no peer confirms', () => {
   it('are explained by what the node knew at the time', () => {
     const { lines, log } = setUp();
     const warnings = new UndeliveredWarnings(log);
-    for (const facts of [{}, { haveOthersLeft: true }]) Object.assign(warnings, facts).reportPending(1);
+    warnings.reportPending(1);
+    warnings.noteCause(true);
+    warnings.reportPending(1);
     const hints = lines.map(line => line.match(/none confirmed|had shut down/g));
     expect(hints).toEqual([['none confirmed'], ['had shut down']]);
   });
