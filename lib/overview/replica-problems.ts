@@ -81,7 +81,7 @@ function withAlike(isFailing: readonly boolean[], errorRatios: readonly number[]
   return errorRatios.map((ratio, i) => isFailing[i] || ratio >= lowest);
 }
 
-/** Of two, the better one. */
+/** With an even count, returns the lower middle value. */
 function lowerMedian(values: readonly (number | undefined)[]): number {
   const sorted = values.filter(value => value !== undefined).sort((a, b) => a - b);
   return sorted[(sorted.length - 1) >> 1];

@@ -12,7 +12,7 @@ import { findAvoided, findReplicaProblems } from './replica-problems.js';
 import type { Figures, Overview, Problem, ReplicaView, ServiceView } from './views.js';
 import { measureWorkloads } from './workloads.js';
 
-/** Of a service, besides those of its replicas. */
+/** Max problems of a service, besides those of its replicas. */
 const MAX_PROBLEMS = 6;
 
 /**

@@ -68,7 +68,7 @@ export class PacketIndex {
     return PositionSet.select(this.setsOf(namespace, rooms), this.exceptions.getAll(namespace, rooms), from, to);
   }
 
-  /** The same for removals, up to the end. */
+  /** Like `select()`, for removals, up to the end. */
   selectRemovals(namespace: string, rooms: ReadonlySet<Room>, from: number): Iterable<number> {
     if (from >= this.end) return [];
     const included = this.removals.getAll(namespace, [undefined, ...rooms]);

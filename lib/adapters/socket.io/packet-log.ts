@@ -40,7 +40,7 @@ interface Origin {
   lastId: number;
   /** The log lacks the packets up to this id. */
   floor: number;
-  /** Of its entries that are not evicted, ascending. */
+  /** The positions of the origin's entries that are not evicted, ascending. */
   readonly positions: number[];
   at: number;
 }
@@ -91,7 +91,7 @@ export class PacketLog extends PacketIndex {
     return this.origins.has(name);
   }
 
-  /** Of the origins whose operations may still be on their way to some server. */
+  /** The last operation of each origin whose operations may still be on their way to some server. */
   lastOperations(): LastOperation[] {
     const now = this.node.clock.now();
     const all = Array.from(this.origins, ([origin, { lastId, at }]) => ({ origin, id: lastId, ageMs: now - at }));

@@ -22,7 +22,7 @@ export interface Stored extends History {
   failure?: Failure;
   /** If the session came from another server, the history points into that server's log. */
   source?: AdoptedLog;
-  /** Of the server that the client had before this one. */
+  /** The log of the server that the client had before this one. */
   readonly previousLog?: LogPeriod | undefined;
 }
 

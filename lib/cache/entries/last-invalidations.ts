@@ -41,7 +41,7 @@ export class LastInvalidations {
     return tags.reduce((latest, tag) => Math.max(latest, this.logOf(tag).peek(tag) ?? -Infinity), this.lastClear);
   }
 
-  /** Of those whose id was not recorded, or has been pushed out. */
+  /** The last invalidation whose id was not recorded, or has been pushed out. */
   latestUnknownOf(tags: readonly string[]): number {
     return tags.reduce((latest, tag) => Math.max(latest, this.logOf(tag).clearedAt), -Infinity);
   }

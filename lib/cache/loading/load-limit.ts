@@ -35,7 +35,7 @@ export class LoadLimit {
     // Loads that never end must not fill the table for good.
     if (this.byId.size >= this.maxKeys) this.byId.clear();
     this.byId.set(id, running);
-    // Those who wait can join this load.
+    // The reads that wait can join this load.
     running.waiting?.end();
     void outcome.then(() => this.remove(load, running));
   }

@@ -107,7 +107,7 @@ export function decorateMethod(
 
 function injectCache(prototype: object): void {
   noteSetup({ hasCacheDecorator: true });
-  // The same class may also be in a testing module, where `useMocker()` supplies only what a class injects.
+  // The decorated class may also be in a testing module, where `useMocker()` supplies only what a class injects.
   const isLate = (): boolean =>
     isOptionsDependency(prototype.constructor) && optionsProviders.lookup?.mayDeadlock(GwyhCache) === true;
   // Nest reads these when it creates an instance: after any `withoutCache()` and `forRootAsync()`.

@@ -62,7 +62,7 @@ export class PeerAddress {
   challenge(from: Endpoint, random: RandomFill, now: number): Uint8Array | undefined {
     const { candidate } = this;
     if (now < this.settledUntil || this.isValidating(now)) return undefined;
-    // The same address keeps its token, because the response to the last challenge may be in flight.
+    // A repeated address keeps its token, because the response to the last challenge may be in flight.
     const isSame = candidate !== undefined && sameEndpoint(candidate.endpoint, from);
     const token = isSame ? candidate.token : new Uint8Array(PATH_TOKEN_BYTES);
     if (!isSame) random(token);

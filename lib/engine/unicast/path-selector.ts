@@ -92,7 +92,7 @@ export class PathSelector {
     return current.name === 'direct' ? undefined : current.relay;
   }
 
-  /** Of the path that carries the stream. */
+  /** The delay of the path that carries the stream. */
   get delay(): PathDelay {
     return this.state.name === 'direct' ? this.directDelay : this.state.delay;
   }

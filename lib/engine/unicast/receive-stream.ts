@@ -19,7 +19,7 @@ export class ReceiveStream {
   private offset = 0;
   /** The highest frame number so far. */
   private number = 0;
-  /** The same on the direct path, and the numbers that it has skipped since an ack last said so. */
+  /** The highest frame number on the direct path, and the numbers that it has skipped since an ack last said so. */
   private directNumber = 0;
   private skipped = 0;
   /** The session that direct data last came in, by its start. Frames that were sent without one are no loss. */

@@ -113,7 +113,7 @@ export interface GwyhNodeOptions {
  */
 export type GwyhPeersFunction = (signal: AbortSignal) => readonly string[] | Promise<readonly string[]>;
 
-/** The same options, where each number, boolean, choice and list may also be a string, and `peers` a function. */
+/** `Options`, where each number, boolean, choice and list may also be a string, and `peers` a function. */
 export type WithStrings<Options> = {
   [Name in keyof Options]: OrString<Options[Name]> | (Name extends 'peers' ? GwyhPeersFunction : never);
 };

@@ -79,7 +79,7 @@ function listHandlers(catalog: Catalog): Handlers {
 
 /**
  * A pattern that only one has, and one that only the other has, unless they look like two versions of one application.
- * Those have a queue group in common or, without groups, most of their patterns.
+ * Two versions have a queue group in common or, without groups, most of their patterns.
  */
 function findDifference(one: Handlers, other: Handlers): [string, string] | undefined {
   if (one === other || !one.groups.isDisjointFrom(other.groups)) return undefined;

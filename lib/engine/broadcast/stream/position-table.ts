@@ -3,7 +3,7 @@ import { MAX_ORIGINS } from './origin-table.js';
 import { StreamPosition } from './stream-position.js';
 
 /**
- * Of origins that are gone, the most recent positions are reported to links. A node that missed an older one because it
+ * The most recent positions of departed origins are reported to links. A node that missed an older one because it
  * was cut off has missed all of these too, and raises `missed` for them.
  */
 const MAX_REPORTED_DEPARTED = 1_024;

@@ -4,7 +4,7 @@ import type { ArrivalTimes } from './arrival-times.js';
 export class RoutingState {
   /** Until then the stream counts as filling the way to this node. */
   saturatedUntil = 0;
-  /** The same for large messages, whose sources are not pruned. */
+  /** Like `saturatedUntil`, for large messages, whose sources are not pruned. */
   backloggedUntil = 0;
   /** Whether either side of any link has requested a forwarding mode. Until then the stream floods. */
   hasModes = false;

@@ -16,7 +16,7 @@ const STALL_ROUND_TRIPS = 1.5;
 export const MAX_LAG_MS = 500;
 const LAG_ROUND_TRIPS = 5;
 
-/** Of two standby bridges, one waits this many times as long, so that they do not both take over. */
+/** One of two standby bridges waits this many times as long, so that they do not both take over. */
 const SECOND_STANDBY_FACTOR = 3;
 
 /** Duplicates at which a border link is pruned. Its first copies offset them, unless it only stands in for another. */
@@ -63,7 +63,7 @@ export class BridgeFailover {
     if (now - (link.modeSentAt ?? -Infinity) >= LEASE_MS) this.request(link, ForwardingMode.eager, 0, now);
   }
 
-  /** Of two bridges that carry a stream, the slower one brings what the zone already has. */
+  /** If two bridges carry a stream, the slower one brings what the zone already has. */
   duplicateReceived(link: StreamLink, span: number, now: number): void {
     const sinceGraft = now - (link.modeSentAt ?? -Infinity) < LEASE_MS ? this.grafted.get(link) : undefined;
     if (sinceGraft !== undefined) this.grafted.set(link, sinceGraft + span);

@@ -5,10 +5,10 @@ const TRIM_EVENTS = 256;
 
 /** A lane's recent gossiped events. Turns a listener's sequence into the events and bytes that it lacks. */
 export class Ledger {
-  /** Of all events so far. */
+  /** The number and size of all events so far. */
   events = 0;
   bytes = 0;
-  /** Of the last event. */
+  /** The sequence and size of the last event. */
   lastSequence = 0;
   newestBytes = 0;
   private readonly sequences: number[] = [];

@@ -10,7 +10,7 @@ export const LENGTH_BYTES = 4;
 
 /** Consecutive events of one audience. The log and the backlogs of its listeners share it. */
 export interface Batch {
-  /** Of the last event, and of each event if they differ. */
+  /** The topic of the last event, and that of each event if they differ. */
   topic: Topic;
   topics: Topic[] | undefined;
   /** The sequence of the last event. 0 for gossiped events, which are kept only for queue groups. */

@@ -27,7 +27,7 @@ const STALL_MS = 1_000;
 const MAX_FETCHES = 256;
 
 interface Fetch {
-  /** Those in which this node may lack events. */
+  /** The lanes in which this node may lack events. */
   readonly lanes: Set<string>;
   /** The keepers that are still to be asked. */
   readonly keepers: NodeId[];

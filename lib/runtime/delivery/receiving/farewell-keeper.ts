@@ -3,7 +3,7 @@ import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { decodeOrigin, encodeOrigin, encodePart, type KeptPart } from '../messages/farewell-messages.js';
 
-/** Of all kept farewells together. Beyond it, the oldest is dropped. */
+/** Max size of all kept farewells together. Beyond it, the oldest is dropped. */
 const MAX_BYTES = 8_388_608;
 
 /** Estimated memory of a part besides its body. */

@@ -15,7 +15,7 @@ export interface KeptBatch {
 
 /** What a listener keeps of one emitter's lane, to help the other listeners if the emitter fails. */
 export class KeptBatches {
-  /** Of all events that have arrived. */
+  /** The positions of all events that have arrived. */
   positions = new Positions();
   /** Whether any of them had no pattern, and so was for every listener. */
   hasBroadcasts = false;

@@ -69,7 +69,7 @@ export class KnownGroups {
   private readonly subscriptions = new Map<string, Subscription>();
   private index: PatternIndex<Subscription> | undefined;
   private readonly byMember = new Map<NodeId, Membership>();
-  /** The same for the subscriptions of each member's service. */
+  /** Like `byMember`, for the subscriptions of each member's service. */
   private readonly byReplica = new Map<NodeId, Membership>();
   /** Since when each has had no member, oldest first. */
   private vacant = new Map<Subscription, number>();
@@ -137,7 +137,7 @@ export class KnownGroups {
     return true;
   }
 
-  /** Those that began before that time. */
+  /** The vacancies that began before that time. */
   listVacancies(before: number, now: number): Vacancy[] {
     const earlier = [...this.vacant].filter(([, since]) => since < before);
     return earlier.map(([{ id, service }, at]) => {

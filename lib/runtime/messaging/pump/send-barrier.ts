@@ -7,7 +7,7 @@ import { ACCEPTED } from './broadcast-queue.js';
 export const LOOP_SENDS = 16;
 
 /**
- * Of the application's events that are emitted at once, only so many are held. A producer that awaits only the last one
+ * Only so many events are held when the application emits them at once. A producer that awaits only the last one
  * of each burst could otherwise not gather several bursts. `Promise.all()` still waits, through the first ones.
  */
 export const BURST_EVENTS = 64;

@@ -7,7 +7,7 @@ const MAX_ENTRIES = 400;
 /** Groups and services that are still told apart once the patterns are not. */
 const MAX_OTHERS = 64;
 
-/** Of the labels, as JSON. Keeps a status below the 1 MiB that an inspector accepts. */
+/** Max size of the labels, as JSON. Keeps a status below the 1 MiB that an inspector accepts. */
 const MAX_LABEL_BYTES = 65_536;
 
 /** Entries that name their busiest key, for the same reason. */

@@ -14,7 +14,7 @@ const STRIDE_GROWTH = 12;
 const HANDLER_STUCK_MS = 10_000;
 const STUCK_RATIO = 10;
 
-/** Of the last error. */
+/** The last error's name and message are cut to so many characters. */
 const MAX_NAME_LENGTH = 100;
 const MAX_MESSAGE_LENGTH = 300;
 

@@ -9,10 +9,10 @@ const MAX_SENT = 200;
 /** Services whose requests are still told apart once the patterns are not. */
 const MAX_OTHERS = 64;
 
-/** Of the labels in each table, as JSON. Keeps a status far below the 1 MiB that an inspector accepts. */
+/** Max size of the labels in each table, as JSON. Keeps a status far below the 1 MiB that an inspector accepts. */
 const MAX_LABEL_BYTES = 131_072;
 
-/** Of all last errors, as JSON, for the same reason. The oldest are left out. */
+/** Max size of all last errors, as JSON, for the same reason. The oldest are left out. */
 const MAX_ERROR_BYTES = 65_536;
 
 /** A handler's entry in the statistics. Handlers of the same pattern and group share a meter. */

@@ -55,11 +55,11 @@ export interface PatternStatistics extends PatternInfo {
   readonly stuck?: number;
   /** The sent events that were for every service with a handler, and not for one. */
   readonly broadcasts?: number;
-  /** Those of them that no member handles. Absent if there were none. */
+  /** The `broadcasts` that no member handles. Absent if there were none. */
   readonly unhandled?: number;
   /** The latest failure. Absent if there was none. */
   readonly lastError?: {
-    /** Of the error as it was thrown, before any exception filter. At most 100 characters. */
+    /** The name of the error as it was thrown, before any exception filter. At most 100 characters. */
     readonly name: string;
     /** At most 300 characters, and then `…`. */
     readonly message: string;

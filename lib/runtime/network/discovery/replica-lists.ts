@@ -16,7 +16,7 @@ const ANSWER_SPACING_MS = 9_000;
 /** The time between lookups while an omission is unconfirmed, ms. */
 export const CONFIRM_INTERVAL_MS = ANSWER_SPACING_MS + 1_000;
 
-/** Of each list. The oldest entries go first. */
+/** Max dropped endpoints that each list remembers. The oldest go first. */
 const MAX_DROPPED = 2_048;
 
 /**

@@ -13,7 +13,7 @@ export interface CacheStatus {
   readonly state: 'current' | 'behind' | 'partitioned';
   /** Up to eight members that have crashed or are cut off, and so keep the node `partitioned`. */
   readonly lostAddresses: readonly string[];
-  /** The same members as logs name them, by service, host and address. Only while `partitioned`. */
+  /** The members in `lostAddresses` as logs name them, by service, host and address. Only while `partitioned`. */
   readonly lostNames?: readonly string[];
   /** Stored values. */
   readonly entries: number;
