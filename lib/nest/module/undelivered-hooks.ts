@@ -2,7 +2,6 @@ import type { ModulesContainer } from '@nestjs/core';
 import {
   groupEventId,
   InFlight,
-  logOf,
   type Loss,
   nodeScope,
   ORDERING_KEY_HEADER,
@@ -12,8 +11,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import type { Log } from '../../shared/index.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutOrderingKey } from '../codec/ordering-key-header.js';
-import { GracePeriod } from '../options/grace-period.js';
-import type { ModuleSettings } from '../options/gwyh.module-options.js';
+import type { GracePeriod } from '../options/grace-period.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 
 /** Modules can be loaded lazily, but searching all providers for each event would be slow, ms. */
@@ -26,14 +24,12 @@ export class UndeliveredHooks {
   private methods: ReturnType<typeof ON_UNDELIVERED.find> = [];
   private searchedAt = -Infinity;
 
-  private readonly logger: Log;
-
   constructor(
     private readonly node: GwyhNode,
     private readonly modules: ModulesContainer,
-    private readonly settings: ModuleSettings,
+    private readonly gracePeriod: GracePeriod,
+    private readonly logger: Log,
   ) {
-    this.logger = logOf(node, settings.logger);
     transportInternalsOf(node).setLossListener(
       loss => this.add(loss),
       () => this.hasMethods(),
@@ -61,10 +57,9 @@ export class UndeliveredHooks {
   }
 
   async finish(): Promise<void> {
-    const gracePeriod = new GracePeriod(this.settings.gracePeriodMs);
     this.reportPending();
-    if (await this.running.settled(gracePeriod.totalMs)) return;
-    gracePeriod.warnOfRunning(this.running.size, 'calls of @OnGwyhUndelivered()', this.logger);
+    if (await this.running.settled(this.gracePeriod.totalMs)) return;
+    this.gracePeriod.warnOfRunning(this.running.size, 'calls of @OnGwyhUndelivered()', this.logger);
   }
 
   private add(loss: Loss): void {
