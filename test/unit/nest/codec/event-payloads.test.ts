@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeEvent, writeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { GwyhClientProxy } from '../../../../lib/nest/client/gwyh.client.js';
 import { GwyhMessageTooLargeError } from '../../../../lib/shared/errors.js';
-import { FakeNode } from '../fake-node.js';
+import { NodeCluster } from '../../../support/nodes/node-cluster.js';
 import { list } from './generated-data.js';
 
 const roundTrip = data => decodeEvent(writeEvent('p', data)).data;
@@ -127,11 +127,10 @@ describe('the size limit', () => {
   });
 
   it("stops emit() at the value that passes the node's limit", async () => {
-    const node = new FakeNode();
-    node.maxMessageBytes = 2_500;
+    const node = new NodeCluster().create({ maxMessageBytes: 2_500 });
     let encoded = 0;
     const rows = list(100, () => ({ toJSON: () => Buffer.alloc(1_000, encoded++) }));
-    await expect(lastValueFrom(new GwyhClientProxy(node.asNode).emit('p', rows))).rejects.toThrow('limit is 2500');
+    await expect(lastValueFrom(new GwyhClientProxy(node).emit('p', rows))).rejects.toThrow('limit is 2500');
     expect(encoded).toBe(3);
   });
 

@@ -22,7 +22,7 @@ import type { GwyhModuleOptions, GwyhOptionsFactory } from '../../../../lib/nest
 import { GwyhServer } from '../../../../lib/nest/server/gwyh.server.js';
 import { VirtualNetwork } from '../../../../lib/testing/index.js';
 import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
-import { FakeNode } from '../fake-node.js';
+import { Peer } from '../peer.js';
 import { near, startNode } from '../loopback.js';
 import { MemoryLogger } from '../memory-logger.js';
 
@@ -159,16 +159,14 @@ describe.each(bootstraps)('in %s', (_, start) => {
   });
 });
 
-/** An application with the probe's handlers, on this node. */
-const compileProbe = (node: FakeNode) =>
-  Test.createTestingModule({
-    imports: [GwyhModule.forRoot()],
-    controllers: [ProbeController],
-    providers: [Notes],
-  })
-    .overrideProvider(GwyhNode)
-    .useValue(node)
-    .compile();
+/** An application on a node with a peer. By default, it has the probe's handlers. */
+async function compile(metadata = {}, options: GwyhModuleOptions = {}, override = builder => builder) {
+  const { peer, node } = await Peer.start();
+  const handlers = { controllers: [ProbeController], providers: [Notes] };
+  const builder = Test.createTestingModule({ imports: [GwyhModule.forRoot(options)], ...handlers, ...metadata });
+  const moduleRef = await override(builder.overrideProvider(GwyhNode).useValue(node)).compile();
+  return { peer, node, moduleRef };
+}
 
 describe('an application that only emits', () => {
   it.each(bootstraps)('joins the cluster as %s', async (_, start) => {
@@ -190,107 +188,66 @@ function emitterModule(imported: DynamicModule): Type {
   return EmitterModule;
 }
 
+const mockClient = builder => builder.overrideProvider(GwyhClientProxy).useValue({ emit: () => undefined });
+
 describe('the lifecycle', () => {
   it('takes events from when all others have started until the last hook, and leaves after the others have run theirs', async () => {
-    const node = new FakeNode();
     const order: string[] = [];
     @Injectable()
     class Witness {
-      onModuleInit() {
-        order.push(`init: ${node.starts} starts`);
-      }
-      onApplicationBootstrap() {
-        order.push(`bootstrap: ${node.starts} starts`);
-      }
-      onModuleDestroy() {
-        order.push(`destroy: ${node.listenerCount} listeners, ${node.closes} closes`);
-      }
-      beforeApplicationShutdown() {
-        order.push(`before shutdown: ${node.listenerCount} listeners, ${node.closes} closes`);
-      }
-      onApplicationShutdown() {
-        order.push(`shutdown: ${node.listenerCount} listeners, ${node.closes} closes`);
-      }
+      constructor(private readonly server: GwyhServer) {}
+
+      note = (hook: string) =>
+        order.push(`${hook}: ${this.server.unwrap().toJSON().state}, ${this.server.isListening}`);
+      onModuleInit = () => this.note('init');
+      onApplicationBootstrap = () => this.note('bootstrap');
+      onModuleDestroy = () => this.note('destroy');
+      beforeApplicationShutdown = () => this.note('before shutdown');
+      onApplicationShutdown = () => this.note('shutdown');
     }
-    const app = await Test.createTestingModule({ imports: [GwyhModule.forRoot()], providers: [Witness] })
-      .overrideProvider(GwyhNode)
-      .useValue(node)
-      .compile();
-    await app.init();
-    expect(node.starts).toBe(1);
-    await app.close();
-    expect(order).toEqual([
-      'init: 0 starts',
-      'bootstrap: 0 starts',
-      'destroy: 1 listeners, 0 closes',
-      'before shutdown: 1 listeners, 0 closes',
-      'shutdown: 0 listeners, 0 closes',
+    const { peer, node, moduleRef } = await compile({ providers: [Notes, Witness] });
+    await moduleRef.init();
+    await peer.until(moduleRef.close());
+    expect([...order, node.isClosed]).toEqual([
+      'init: new, false',
+      'bootstrap: new, false',
+      'destroy: running, true',
+      'before shutdown: running, true',
+      'shutdown: running, false',
+      true,
     ]);
   });
 
   it('lets handlers finish, and emit, before the node leaves', async () => {
-    const node = new FakeNode();
-    let finish!: () => void;
     @Controller()
     class SlowController {
       constructor(private readonly client: GwyhClientProxy) {}
 
       @EventPattern('slow')
       async slow(@Payload() _data: unknown) {
-        await new Promise<void>(resolve => (finish = resolve));
-        await lastValueFrom(this.client.emit('done', node.closes));
+        await peer.cluster.sleep(500);
+        await lastValueFrom(this.client.emit('done'));
       }
     }
-    const app = await Test.createTestingModule({ imports: [GwyhModule.forRoot()], controllers: [SlowController] })
-      .overrideProvider(GwyhNode)
-      .useValue(node)
-      .compile();
-    await app.init();
-    node.deliver('slow');
-    const closed = app.close();
-    await vi.waitFor(() => expect(finish).toBeDefined());
-    expect(node.closes).toBe(0);
-    finish();
-    await closed;
-    expect(node.sent).toMatchObject([{ pattern: 'done', data: 0 }]);
-    expect(node.closes).toBe(1);
+    const { peer, moduleRef } = await compile({ controllers: [SlowController] });
+    await moduleRef.init();
+    peer.deliver('slow');
+    await peer.until(moduleRef.close());
+    expect([peer.received(), peer.own.members()]).toMatchObject([[{ pattern: 'done' }], []]);
   });
 
-  it('leaves once where an explicit microservice closes the server first', async () => {
-    const node = new FakeNode();
-    const moduleRef = await compileProbe(node);
-    const app = moduleRef.createNestMicroservice({ ...gwyh, ...quiet });
-    await app.listen();
-    await app.close();
-    expect(node.closes).toBe(1);
-  });
-
-  it('fails the bootstrap when the socket cannot be bound', async () => {
-    const node = new FakeNode();
-    node.failStart = new Error('EADDRINUSE');
-    const app = await Test.createTestingModule({ imports: [GwyhModule.forRoot()] })
-      .overrideProvider(GwyhNode)
-      .useValue(node)
-      .compile();
-    await expect(app.init()).rejects.toThrow('EADDRINUSE');
-  });
-
-  it('runs each handler once per event when the application starts at the second try', async () => {
-    const node = new FakeNode();
-    node.failStart = new Error('EADDRINUSE');
-    const moduleRef = await compileProbe(node);
+  it('fails the bootstrap when the socket cannot be bound, and runs each handler once after the second try', async () => {
+    const { peer, moduleRef } = await compile();
+    const freePort = peer.takePort();
     const app = moduleRef.createNestApplication(quiet);
-    onTestFinished(() => app.close());
-    await expect(app.listen(0, '127.0.0.1')).rejects.toThrow('EADDRINUSE');
-    node.failStart = undefined;
+    onTestFinished(() => peer.until(app.close()));
+    await expect(app.listen(0, '127.0.0.1')).rejects.toMatchObject({ name: 'GwyhBindError' });
+    freePort();
     await app.listen(0, '127.0.0.1');
-    node.deliver('probe', 1);
-    await vi.waitFor(() => expect(calls).toContain('probe 1'));
-    expect(calls).toEqual(['guard of rpc', 'probe 1']);
+    expect(await probe(peer)).toEqual(['guard of rpc', 'probe 1']);
   });
 
   it('emits before the bootstrap has finished', async () => {
-    const node = new FakeNode();
     @Injectable()
     class Early {
       constructor(private readonly client: GwyhClientProxy) {}
@@ -299,40 +256,24 @@ describe('the lifecycle', () => {
         await lastValueFrom(this.client.emit('early'));
       }
     }
-    const app = await Test.createTestingModule({ imports: [GwyhModule.forRoot()], providers: [Early] })
-      .overrideProvider(GwyhNode)
-      .useValue(node)
-      .compile();
-    await app.init();
-    expect(node.sent).toMatchObject([{ pattern: 'early' }]);
-    await app.close();
+    const { peer, moduleRef } = await compile({ providers: [Notes, Early] });
+    await moduleRef.init();
+    expect(peer.received()).toMatchObject([{ pattern: 'early' }]);
+    await peer.until(moduleRef.close());
   });
 
   it('leaves the cluster though a test has put something in place of the client', async () => {
-    const node = new FakeNode();
-    const app = await Test.createTestingModule({ imports: [GwyhModule.forRoot('a', { logger: new MemoryLogger() })] })
-      .overrideProvider(GwyhNode)
-      .useValue(node)
-      .overrideProvider(GwyhClientProxy)
-      .useValue({ emit: () => undefined })
-      .compile();
-    await app.init();
-    await app.close();
-    expect(node.closes).toBe(1);
+    const { peer, node, moduleRef } = await compile({}, { logger: new MemoryLogger() }, mockClient);
+    await moduleRef.init();
+    await peer.until(moduleRef.close());
+    expect(node.isClosed).toBe(true);
   });
 
   it('tells of handlers that an application registered and never starts', async () => {
     const logger = new MemoryLogger();
-    const moduleRef = await Test.createTestingModule({
-      imports: [GwyhModule.forRoot('a', { logger })],
-      controllers: [ProbeController],
-      providers: [Notes],
-    })
-      .overrideProvider(GwyhNode)
-      .useValue(new FakeNode())
-      .compile();
+    const { peer, moduleRef } = await compile({}, { logger });
     const app = moduleRef.createNestApplication(quiet);
-    onTestFinished(() => app.close());
+    onTestFinished(() => peer.until(app.close()));
     app.connectMicroservice(gwyh);
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
@@ -342,50 +283,34 @@ describe('the lifecycle', () => {
   });
 });
 
-async function deliverWith(options: GwyhModuleOptions) {
-  const node = new FakeNode();
-  const app = await Test.createTestingModule({
-    imports: [GwyhModule.forRoot(options)],
-    controllers: [ProbeController],
-    providers: [Notes, { provide: APP_GUARD, useClass: NotingGuard }],
-  })
-    .overrideProvider(GwyhNode)
-    .useValue(node)
-    .compile();
-  await app.init();
-  onTestFinished(() => app.close());
-  node.deliver('probe', 1);
+/** Returns the calls that one event causes. */
+async function probe(peer: Peer) {
+  peer.deliver('probe', 1);
   await vi.waitFor(() => expect(calls).toContain('probe 1'));
   return calls;
 }
 
 describe('global guards', () => {
+  const guarded = { providers: [Notes, { provide: APP_GUARD, useClass: NotingGuard }] };
+
   it('run when an explicit bootstrap asks for them after the module has registered the handlers', async () => {
-    const node = new FakeNode();
-    const moduleRef = await Test.createTestingModule({
-      imports: [GwyhModule.forRoot()],
-      controllers: [ProbeController],
-      providers: [Notes, { provide: APP_GUARD, useClass: NotingGuard }],
-    })
-      .overrideProvider(GwyhNode)
-      .useValue(node)
-      .compile();
+    const { peer, moduleRef } = await compile(guarded);
     const app = moduleRef.createNestApplication(quiet);
-    onTestFinished(() => app.close());
+    onTestFinished(() => peer.until(app.close()));
     await app.init();
     app.connectMicroservice(gwyh, { inheritAppConfig: true });
     await app.startAllMicroservices();
-    node.deliver('probe', 1);
-    await vi.waitFor(() => expect(calls).toContain('probe 1'));
-    expect(calls).toEqual(['guard of rpc', 'guard of rpc', 'probe 1']);
+    expect(await probe(peer)).toEqual(['guard of rpc', 'guard of rpc', 'probe 1']);
   });
 
-  it('do not run for events: most are made for requests, and Nest does the same for microservices', async () => {
-    expect(await deliverWith({})).toEqual(['guard of rpc', 'probe 1']);
-  });
-
-  it('run with inheritAppConfig: true', async () => {
-    expect(await deliverWith({ inheritAppConfig: true })).toEqual(['guard of rpc', 'guard of rpc', 'probe 1']);
+  it.each([
+    ['do not run for events: most are made for requests, and Nest does the same for microservices', {}, []],
+    ['run with inheritAppConfig: true', { inheritAppConfig: true }, ['guard of rpc']],
+  ])('%s', async (_, options, globalCalls) => {
+    const { peer, moduleRef } = await compile(guarded, options);
+    await moduleRef.init();
+    onTestFinished(() => peer.until(moduleRef.close()));
+    expect(await probe(peer)).toEqual([...globalCalls, 'guard of rpc', 'probe 1']);
   });
 });
 

@@ -7,13 +7,14 @@ import { describe, expect, it, vi } from 'vitest';
 import { GwyhClientProxy } from '../../../../lib/nest/client/gwyh.client.js';
 import { GwyhModule } from '../../../../lib/nest/module/gwyh.module.js';
 import type { GwyhModuleOptions } from '../../../../lib/nest/options/gwyh.module-options.js';
+import { GwyhServer } from '../../../../lib/nest/server/gwyh.server.js';
 import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
-import { FakeNode } from '../fake-node.js';
+import { Peer } from '../peer.js';
 import { MemoryLogger } from '../memory-logger.js';
 
 /** An application that emits when it is asked to change something, at once or when `finish` is called. */
 async function startApplication(options: GwyhModuleOptions, beforeApplicationShutdown = async () => {}) {
-  const node = new FakeNode();
+  const { peer, node } = await Peer.start({ deliverToSelf: false });
   const handled: unknown[] = [];
   const requests: { finish?: () => void } = {};
   @Controller()
@@ -22,7 +23,7 @@ async function startApplication(options: GwyhModuleOptions, beforeApplicationShu
 
     @Get('change')
     async change() {
-      await lastValueFrom(this.client.emit('changed', node.closes));
+      await lastValueFrom(this.client.emit('changed', 'here'));
       return 'changed';
     }
 
@@ -51,49 +52,50 @@ async function startApplication(options: GwyhModuleOptions, beforeApplicationShu
     .compile();
   const app = moduleRef.createNestApplication({ logger: false });
   await app.listen(0, '127.0.0.1');
+  peer.pass();
   const url = await app.getUrl();
   const get = (path: string) =>
     fetch(`${url}/${path}`, { headers: { connection: 'close' } }).then(response => response.text());
-  return { app, node, handled, requests, get };
+  return { app, peer, node, handled, requests, get };
 }
 
 /** Closes an application while it has a request, which emits and ends when `finish` is called. */
 async function closeDuringRequest(options: GwyhModuleOptions = {}) {
-  const { app, node, handled, requests, get } = await startApplication(options);
+  const { app, peer, node, handled, requests, get } = await startApplication(options);
   const answer = get('change-slowly');
   await vi.waitFor(() => expect(requests.finish).toBeDefined());
-  const closed = app.close();
+  const closed = peer.until(app.close());
   // From here on Nest waits for the request.
   await vi.waitFor(() => expect(app.getHttpServer().listening).toBe(false));
-  return { node, handled, answer, closed, finish: requests.finish! };
+  return { peer, node, server: app.get(GwyhServer), handled, answer, closed, finish: requests.finish! };
 }
 
 describe('an application that closes while a request runs', () => {
   it('lets it emit before the node leaves', async () => {
-    const { node, answer, closed, finish } = await closeDuringRequest();
+    const { peer, node, answer, closed, finish } = await closeDuringRequest();
     finish();
     expect(await answer).toBe('changed');
     await closed;
-    expect(node.sent).toMatchObject([{ pattern: 'changed', data: 0 }]);
-    expect(node.closes).toBe(1);
+    expect(peer.received()).toMatchObject([{ pattern: 'changed', data: 'here' }]);
+    expect(node.isClosed).toBe(true);
   });
 
   it('handles events until it has ended, as it may read what they change', async () => {
-    const { node, handled, answer, closed, finish } = await closeDuringRequest();
-    node.deliver('changed', 'elsewhere');
+    const { peer, server, handled, answer, closed, finish } = await closeDuringRequest();
+    peer.deliver('changed', 'elsewhere');
     await vi.waitFor(() => expect(handled).toEqual(['elsewhere']));
     finish();
     await Promise.all([answer, closed]);
-    expect(node.listenerCount).toBe(0);
+    expect(server.isListening).toBe(false);
   });
 
   it('stops handling events after the grace period, and still lets the request emit', async () => {
-    const { node, answer, closed, finish } = await closeDuringRequest({ gracePeriodMs: 5 });
-    await vi.waitFor(() => expect(node.listenerCount).toBe(0));
+    const { peer, node, server, answer, closed, finish } = await closeDuringRequest({ gracePeriodMs: 5 });
+    await vi.waitFor(() => expect(server.isListening).toBe(false));
     finish();
     await Promise.all([answer, closed]);
-    expect(node.sent).toMatchObject([{ pattern: 'changed', data: 0 }]);
-    expect(node.closes).toBe(1);
+    expect(peer.received()).toMatchObject([{ pattern: 'changed', data: 'here' }]);
+    expect(node.isClosed).toBe(true);
   });
 });
 
@@ -102,20 +104,20 @@ describe('an application that serves on after the signal, until load balancers h
     const order: string[] = [];
     let stopServing!: () => void;
     const isServing = new Promise<void>(resolve => (stopServing = resolve));
-    const { app, node, handled, get } = await startApplication({ gracePeriodMs: 5 }, () => {
+    const { app, peer, node, handled, get } = await startApplication({ gracePeriodMs: 5 }, () => {
       order.push('serves on');
       return isServing;
     });
-    const closed = app.close();
+    const closed = peer.until(app.close());
     await vi.waitFor(() => expect(order).toEqual(['serves on']));
     await delay(200);
 
-    node.deliver('changed', 'elsewhere');
+    peer.deliver('changed', 'elsewhere');
     await vi.waitFor(() => expect(handled).toEqual(['elsewhere']));
     expect(await get('change')).toBe('changed');
-    expect(node.sent).toMatchObject([{ pattern: 'changed', data: 0 }]);
+    expect(peer.received()).toMatchObject([{ pattern: 'changed', data: 'here' }]);
     stopServing();
     await closed;
-    expect(node.closes).toBe(1);
+    expect(node.isClosed).toBe(true);
   });
 });

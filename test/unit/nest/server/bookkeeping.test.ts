@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { GwyhClientProxy, GwyhContext, GwyhServer } from '../../../../lib/index.js';
 import { GWYH_VISITOR, GwyhInspector } from '../../../../lib/runtime/index.js';
 import { NodeCluster } from '../../../support/nodes/node-cluster.js';
-import { FakeNode } from '../fake-node.js';
+import { Peer } from '../peer.js';
 import { MemoryLogger } from '../memory-logger.js';
 import { listen, startPair } from '../servers.js';
 
@@ -82,13 +82,14 @@ it('a closed server runs no event, whether it is a broadcast or for its service'
 });
 
 it('close() logs the undecodable events that were held back, and drops those that still wait', async () => {
-  const [node, logger] = [Object.assign(new FakeNode(), { clock: new NodeCluster().network }), new MemoryLogger()];
-  const server = new GwyhServer(node.asNode, { logger, gracePeriodMs: 0 });
+  const { peer, node } = await Peer.start();
+  const logger = new MemoryLogger();
+  const server = new GwyhServer(node, { logger, gracePeriodMs: 0 });
   server.addHandler('a', () => new Promise(() => {}), true, { concurrency: 1 });
   await listen(server);
   for (let i = 0; i < 2; i++) {
-    node.deliverBytes(Uint8Array.of(1));
-    node.deliver('a');
+    peer.deliverBytes(Uint8Array.of(1));
+    peer.deliver('a');
   }
   const countLogged = () => logger.lines.filter(line => line.includes('cannot be decoded')).length;
   expect([countLogged(), server.metrics().eventsWaiting]).toEqual([1, 1]);

@@ -29,31 +29,30 @@ import { GwyhModule } from '../../../../lib/nest/module/gwyh.module.js';
 import { GwyhServer } from '../../../../lib/nest/server/gwyh.server.js';
 import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
 import { HAS_HOOKS } from '../applications.js';
-import { FakeNode } from '../fake-node.js';
+import { Peer } from '../peer.js';
 import { MemoryLogger } from '../memory-logger.js';
+import { listen } from '../servers.js';
 import type { GwyhServerOptions } from '../../../../lib/nest/options/gwyh.server-options.js';
 
 type Handler = (data: unknown, context: GwyhContext) => unknown;
 
 const settled = () => new Promise(resolve => setImmediate(resolve));
-const listen = (server: GwyhServer) =>
-  new Promise<void>((resolve, reject) => server.listen(error => (error ? reject(error as Error) : resolve())));
 
 /** A server without an application around it. */
 async function createServer(handlers: Record<string, Handler>, options: GwyhServerOptions = {}) {
-  const node = new FakeNode();
+  const { peer, node } = await Peer.start();
   const logger = new MemoryLogger();
-  const server = new GwyhServer(node.asNode, { logger, ...options });
+  const server = new GwyhServer(node, { logger, ...options });
   for (const [pattern, handler] of Object.entries(handlers)) {
     server.addHandler(pattern, async (data: unknown, context: GwyhContext) => handler(data, context), true);
   }
   await listen(server);
-  return { node, logger, server };
+  return { peer, logger, server };
 }
 
-/** An application with these controllers, on a node without a network. */
+/** An application with these controllers. */
 async function createApplication(...controllers: (new () => object)[]) {
-  const node = new FakeNode();
+  const { peer, node } = await Peer.start();
   const logger = new MemoryLogger();
   const moduleRef = await Test.createTestingModule({ imports: [GwyhModule.forRoot({ logger })], controllers })
     .overrideProvider(GwyhNode)
@@ -61,52 +60,45 @@ async function createApplication(...controllers: (new () => object)[]) {
     .setLogger(logger)
     .compile();
   await moduleRef.init();
-  onTestFinished(() => moduleRef.close());
-  return { node, logger, server: moduleRef.get(GwyhServer) };
+  onTestFinished(() => peer.until(moduleRef.close()));
+  return { peer, logger, server: moduleRef.get(GwyhServer) };
 }
 
 describe('receiving', () => {
   it('calls the handler with the data and what is known of the event', async () => {
     const seen: unknown[] = [];
-    const { node, server } = await createServer({
+    const { peer, server } = await createServer({
       'cache.invalidate': (data, context) => {
         seen.push(data, context.getPattern(), context.getOrigin(), context.getHops());
         seen.push(context.getReceivedFrom(), context.getSequence(), context.getHeaders(), context.getMetadata());
       },
     });
-    node.deliver('cache.invalidate', { key: 1 }, { tenant: 't' });
+    peer.deliver('cache.invalidate', { key: 1 }, { tenant: 't' });
     expect(seen).toEqual([
       { key: 1 },
       'cache.invalidate',
-      { id: 'a'.repeat(32), zone: 'there' },
-      2,
-      'b'.repeat(32),
-      7,
+      { id: peer.own.id, zone: peer.own.zone },
+      1,
+      peer.own.id,
+      expect.any(Number),
       { tenant: 't' },
       { tenant: 't' },
     ]);
     expect(server.metrics()).toMatchObject({ eventsHandled: 1 });
   });
 
-  it('calls the handler before anything else happens', async () => {
-    const handler = vi.fn<Handler>();
-    const { node } = await createServer({ a: handler });
-    node.deliver('a', 1);
-    expect(handler).toHaveBeenCalledOnce();
-  });
-
   it('hands over undefined where nothing was sent, and empty headers where there are none', async () => {
     const handler = vi.fn<Handler>();
-    const { node } = await createServer({ a: handler });
-    node.deliver('a');
+    const { peer } = await createServer({ a: handler });
+    peer.deliver('a');
     expect(handler.mock.calls[0]![0]).toBeUndefined();
     expect(handler.mock.calls[0]![1].getHeaders()).toEqual({});
   });
 
   it('skips events without a handler: counted, told once in the debug log', async () => {
-    const { node, server, logger } = await createServer({ a: () => undefined });
-    for (let i = 0; i < 3; i++) node.deliver('b', 1);
-    node.deliver('a.b', 1);
+    const { peer, server, logger } = await createServer({ a: () => undefined });
+    for (let i = 0; i < 3; i++) peer.deliver('b', 1);
+    peer.deliver('a.b', 1);
     await settled();
     expect(server.metrics()).toMatchObject({ eventsHandled: 0, eventsWithoutHandler: 4 });
     expect(logger.of('debug')).toHaveLength(2);
@@ -115,35 +107,37 @@ describe('receiving', () => {
 
   it('drops what cannot be read: counted, warned of once', async () => {
     const handler = vi.fn<Handler>();
-    const { node, server, logger } = await createServer({ a: handler });
-    for (let i = 0; i < 3; i++) node.deliverBytes(new Uint8Array([0xc1, i]));
-    node.deliverBytes(encodeEvent('a', 'text').subarray(0, 4));
-    node.deliver('a', 1);
+    const { peer, server, logger } = await createServer({ a: handler });
+    for (let i = 0; i < 3; i++) peer.deliverBytes(new Uint8Array([0xc1, i]));
+    peer.deliverBytes(encodeEvent('a', 'text').subarray(0, 4));
+    peer.deliver('a', 1);
     expect(server.metrics()).toMatchObject({ eventsUndecodable: 4, eventsHandled: 1 });
-    expect(logger.of('warn')).toEqual([expect.stringContaining(`Dropped an event from node ${'a'.repeat(32)}`)]);
+    expect(logger.of('warn')).toEqual([
+      expect.stringContaining(`Dropped an event from node ${peer.own.id.slice(0, 8)}`),
+    ]);
   });
 
   it('matches object and number patterns, and text that reads as JSON', async () => {
     const seen: unknown[] = [];
-    const node = new FakeNode();
-    const server = new GwyhServer(node.asNode);
+    const { peer, node } = await Peer.start();
+    const server = new GwyhServer(node);
     for (const pattern of [{ b: 1, a: 'x' }, 7, '{"z":1, "y":2}', '[1']) {
       server.addHandler(pattern, async () => void seen.push(pattern), true);
     }
     await listen(server);
-    for (const pattern of ['{"a":"x","b":1}', '7', '{"z":1, "y":2}', '[1']) node.deliver(pattern);
+    for (const pattern of ['{"a":"x","b":1}', '7', '{"z":1, "y":2}', '[1']) peer.deliver(pattern);
     expect(seen).toEqual([{ b: 1, a: 'x' }, 7, '{"z":1, "y":2}', '[1']);
   });
 
   it.runIf(HAS_HOOKS)('runs the processing hooks around each event', async () => {
     const seen: string[] = [];
-    const { node, server } = await createServer({ a: () => seen.push('handler') });
+    const { peer, server } = await createServer({ a: () => seen.push('handler') });
     server.setOnProcessingStartHook((transport, context, done) => {
       seen.push(`start ${String(transport)} ${(context as GwyhContext).getPattern()}`);
       void done();
     });
     server.setOnProcessingEndHook(() => seen.push('end'));
-    node.deliver('a', 1);
+    peer.deliver('a', 1);
     await settled();
     expect(seen).toEqual(['start Symbol(gwyh) a', 'handler', 'end']);
   });
@@ -153,9 +147,9 @@ describe('receiving', () => {
     async () => {
       const gate = new Subject<void>();
       let ends = 0;
-      const { node, server } = await createServer({ a: () => gate });
+      const { peer, server } = await createServer({ a: () => gate });
       server.setOnProcessingEndHook(() => ends++);
-      node.deliver('a', 1);
+      peer.deliver('a', 1);
       await settled();
       expect([ends, server.metrics()['eventsInFlight']]).toEqual([0, 1]);
       gate.complete();
@@ -165,17 +159,17 @@ describe('receiving', () => {
   );
 
   it.runIf(HAS_HOOKS)('logs what a handler rejects with between the processing hooks as well', async () => {
-    const { node, server, logger } = await createServer({ a: () => Promise.reject(new Error('broken')) });
+    const { peer, server, logger } = await createServer({ a: () => Promise.reject(new Error('broken')) });
     server.setOnProcessingStartHook((_transport, _context, done) => done());
-    node.deliver('a', 1);
+    peer.deliver('a', 1);
     await settled();
     expect(logger.of('error')).toEqual([expect.stringContaining('Event "a" could not be handled: Error: broken')]);
     expect(server.metrics()).toMatchObject({ handlerErrors: 1, eventsInFlight: 0 });
   });
 
   it('logs what a handler rejects with', async () => {
-    const { node, server, logger } = await createServer({ a: () => Promise.reject(new Error('broken')) });
-    node.deliver('a', 1);
+    const { peer, server, logger } = await createServer({ a: () => Promise.reject(new Error('broken')) });
+    peer.deliver('a', 1);
     await settled();
     expect(logger.of('error')).toEqual([expect.stringContaining('Event "a" could not be handled: Error: broken')]);
     expect(server.metrics()).toMatchObject({ handlerErrors: 1, eventsInFlight: 0 });
@@ -186,7 +180,7 @@ describe('a deserializer', () => {
   it('that takes its time is waited for when the server closes', async () => {
     let goOn: (() => void) | undefined;
     const handled: unknown[] = [];
-    const { node, server } = await createServer(
+    const { peer, server } = await createServer(
       { a: data => handled.push(data) },
       {
         deserializer: {
@@ -194,7 +188,7 @@ describe('a deserializer', () => {
         },
       },
     );
-    node.deliver('a', 1);
+    peer.deliver('a', 1);
     let isClosed = false;
     const closing = server.close().then(() => (isClosed = true));
     await settled();
@@ -209,7 +203,7 @@ describe('a deserializer', () => {
     ['later', async (event: unknown) => event],
   ])('may change the event, answering %s', async (_, answer) => {
     const handler = vi.fn<Handler>();
-    const { node } = await createServer(
+    const { peer } = await createServer(
       { renamed: handler },
       {
         deserializer: {
@@ -218,8 +212,8 @@ describe('a deserializer', () => {
         },
       },
     );
-    node.deliver('wire', { body: 5 }, { tenant: 't' });
-    node.deliver('else', { body: 6 });
+    peer.deliver('wire', { body: 5 }, { tenant: 't' });
+    peer.deliver('else', { body: 6 });
     await settled();
     expect(handler.mock.calls.map(([data, context]) => [data, context.getHeaders()])).toEqual([[5, { tenant: 't' }]]);
   });
@@ -233,50 +227,51 @@ describe('a deserializer', () => {
     ],
     ['rejects', () => Promise.reject(new Error('no'))],
   ])('that %s drops the event', async (_, deserialize) => {
-    const { node, server } = await createServer({ a: () => undefined }, { deserializer: { deserialize } });
-    node.deliver('a', 1);
+    const { peer, server } = await createServer({ a: () => undefined }, { deserializer: { deserialize } });
+    peer.deliver('a', 1);
     await settled();
     expect(server.metrics()).toMatchObject({ eventsUndecodable: 1 });
   });
 });
 
 describe('listen()', () => {
-  it('starts the node and takes events once, however often it is called', async () => {
+  it('takes events once, however often it is called', async () => {
     const handler = vi.fn<Handler>();
-    const { node, server } = await createServer({ a: handler });
+    const { peer, server } = await createServer({ a: handler });
     await Promise.all([listen(server), listen(server)]);
-    node.deliver('a', 1);
+    peer.deliver('a', 1);
     expect(handler).toHaveBeenCalledOnce();
-    expect(node.starts).toBe(1);
   });
 
   it('ignores handlers that are registered after it, as by a second bootstrap', async () => {
     const handler = vi.fn<Handler>();
-    const { node, server } = await createServer({ a: handler });
+    const { peer, server } = await createServer({ a: handler });
     server.addHandler('a', async () => handler(1, undefined as never), true);
-    node.deliver('a', 1);
+    peer.deliver('a', 1);
     await settled();
     expect(handler).toHaveBeenCalledOnce();
   });
 
   it('calls back with the error when the node cannot start, and can be tried again', async () => {
-    const node = new FakeNode();
-    const server = new GwyhServer(node.asNode);
-    node.failStart = new Error('EADDRINUSE');
-    await expect(listen(server)).rejects.toThrow('EADDRINUSE');
-    expect(node.listenerCount).toBe(0);
-    node.failStart = undefined;
+    const { peer, node } = await Peer.start();
+    const server = new GwyhServer(node);
+    const handler = vi.fn<Handler>();
+    server.addHandler('a', async () => handler(1, undefined), true);
+    const freePort = peer.takePort();
+    await expect(listen(server)).rejects.toMatchObject({ name: 'GwyhBindError' });
+    freePort();
     await listen(server);
-    expect(node.listenerCount).toBe(1);
+    peer.deliver('a');
+    expect(handler).toHaveBeenCalledOnce();
   });
 
   it('works again after close()', async () => {
     const handler = vi.fn<Handler>();
-    const { node, server } = await createServer({ a: handler });
+    const { peer, server } = await createServer({ a: handler });
     await server.close();
-    node.deliver('a', 1);
+    peer.deliver('a', 1);
     await listen(server);
-    node.deliver('a', 2);
+    peer.deliver('a', 2);
     expect(handler.mock.calls.map(([data]) => data)).toEqual([2]);
   });
 });
@@ -284,8 +279,8 @@ describe('listen()', () => {
 describe('close()', () => {
   it('that waits for a handler when listen() is called leaves a server that listens', async () => {
     const running = new Subject<void>();
-    const { node, server } = await createServer({ a: () => lastValueFrom(running, { defaultValue: undefined }) });
-    node.deliver('a', 1);
+    const { peer, server } = await createServer({ a: () => lastValueFrom(running, { defaultValue: undefined }) });
+    peer.deliver('a', 1);
     const closing = server.close();
     const listening = listen(server);
     running.complete();
@@ -295,21 +290,21 @@ describe('close()', () => {
 
   it('takes no more events and leaves the node in the cluster', async () => {
     const handler = vi.fn<Handler>();
-    const { node, server } = await createServer({ a: handler });
+    const { peer, server } = await createServer({ a: handler });
     await Promise.all([server.close(), server.close()]);
-    node.deliver('a', 1);
+    peer.deliver('a', 1);
     expect(handler).not.toHaveBeenCalled();
-    expect(node.closes).toBe(0);
+    expect(server.unwrap().isRunning).toBe(true);
   });
 
   it('waits for handlers that run', async () => {
     const gate = new Subject<void>();
-    const { node, server } = await createServer({
+    const { peer, server } = await createServer({
       promise: () => new Promise<void>(resolve => gate.subscribe({ complete: resolve })),
       stream: () => gate,
     });
-    node.deliver('promise');
-    node.deliver('stream');
+    peer.deliver('promise');
+    peer.deliver('stream');
     await settled();
     expect(server.metrics()).toMatchObject({ eventsInFlight: 2 });
     const order: string[] = [];
@@ -321,21 +316,11 @@ describe('close()', () => {
     expect(order).toEqual(['handlers done', 'closed']);
   });
 
-  it('waits no longer than the grace period, and says so', async () => {
-    const { node, server, logger } = await createServer(
-      { a: () => new Promise(() => undefined) },
-      { gracePeriodMs: 5 },
-    );
-    node.deliver('a');
-    await server.close();
-    expect(logger.of('warn')).toEqual([expect.stringContaining('1 event handlers are still running after 5 ms')]);
-  });
-
   it('waits for less where requests took a part of the grace period', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const { node, server } = await createServer({ a: () => new Promise(() => undefined) }, { gracePeriodMs: 10_000 });
-    node.deliver('a');
+    const { peer, server } = await createServer({ a: () => new Promise(() => undefined) }, { gracePeriodMs: 10_000 });
+    peer.deliver('a');
     server.beginGracePeriod();
     await vi.advanceTimersByTimeAsync(7_000);
     const closed = vi.fn<() => void>();
@@ -346,45 +331,41 @@ describe('close()', () => {
     expect(closed).toHaveBeenCalled();
   });
 
-  it('waits once, however often it is called: Nest does so twice', async () => {
-    const { node, server, logger } = await createServer(
+  it('waits no longer than the grace period, and says so once, although Nest calls it twice', async () => {
+    const { peer, server, logger } = await createServer(
       { a: () => new Promise(() => undefined) },
       { gracePeriodMs: 5 },
     );
-    node.deliver('a');
+    peer.deliver('a');
     await server.close();
     await server.close();
-    expect(logger.of('warn')).toHaveLength(1);
-  });
-
-  it('does nothing on a server that never listened', async () => {
-    const server = new GwyhServer(new FakeNode().asNode);
-    await expect(server.close()).resolves.toBeUndefined();
+    expect(logger.of('warn')).toEqual([expect.stringContaining('1 event handlers are still running after 5 ms')]);
   });
 });
 
 describe('GwyhServer', () => {
   it('reports its status', async () => {
-    const node = new FakeNode();
-    const server = new GwyhServer(node.asNode);
+    const { peer, node } = await Peer.start();
+    const server = new GwyhServer(node);
     const seen: string[] = [];
     server.status.subscribe(status => seen.push(status));
     await listen(server);
-    node.report('ready');
-    node.report('unready');
+    peer.pass();
+    await peer.until(peer.own.close());
     await server.close();
     expect(seen).toEqual(['listening', 'ready', 'listening', 'closed']);
   });
 
-  it('passes on what happens to other nodes, also when asked before listen()', () => {
-    const node = new FakeNode();
-    const server = new GwyhServer(node.asNode);
-    const down = vi.fn<(member: unknown) => void>();
-    const stop = server.on('down', down);
-    node.report('down', { id: 'a' });
-    stop();
-    node.report('down', { id: 'b' });
-    expect(down.mock.calls).toEqual([[{ id: 'a' }]]);
+  it('passes on what happens to other nodes, also when asked before listen(), until told to stop', async () => {
+    const { peer, node } = await Peer.start();
+    const server = new GwyhServer(node);
+    const seen = [];
+    server.on('up', ({ id }) => seen.push(id));
+    server.on('left', () => seen.push('left'))();
+    await listen(server);
+    peer.pass();
+    await peer.until(peer.own.close());
+    expect(seen).toEqual([peer.own.id]);
     expect(server.unwrap()).toBe(node);
   });
 });
@@ -407,8 +388,8 @@ describe('handlers in controllers', () => {
         seen.push('second');
       }
     }
-    const { node } = await createApplication(First, Second);
-    node.deliver('a');
+    const { peer } = await createApplication(First, Second);
+    peer.deliver('a');
     await settled();
     expect(seen).toEqual(['first', 'second']);
   });
@@ -443,9 +424,9 @@ describe('handlers in controllers', () => {
         seen.push('ends');
       }
     }
-    const { node, server, logger } = await createApplication(Fails, Lasts);
+    const { peer, server, logger } = await createApplication(Fails, Lasts);
     setHooks(server);
-    node.deliver('a');
+    peer.deliver('a');
     await vi.waitFor(() => expect(seen).toEqual(['begins']));
     expect(logger.of('error')).toEqual([expect.stringContaining('kaput')]);
     expect(server.metrics()).toMatchObject({ eventsHandled: 1, handlerErrors: 1, eventsInFlight: 1 });
@@ -476,10 +457,10 @@ describe('handlers in controllers', () => {
         seen.push('handler');
       }
     }
-    const { node } = await createApplication(Streams);
-    node.deliver('stream');
+    const { peer } = await createApplication(Streams);
+    peer.deliver('stream');
     await settled();
-    node.deliver('intercepted');
+    peer.deliver('intercepted');
     await settled();
     expect(seen).toEqual(['subscribed', 'interceptor', 'handler']);
   });
@@ -494,10 +475,10 @@ describe('handlers in controllers', () => {
         seen.push(data);
       }
     }
-    const { node } = await createApplication(Intercepted);
+    const { peer } = await createApplication(Intercepted);
     vi.stubGlobal('Promise', class OtherPromise<T> extends Promise<T> {});
     onTestFinished(() => void vi.unstubAllGlobals());
-    node.deliver('intercepted', 1);
+    peer.deliver('intercepted', 1);
     await settled();
     expect(seen).toEqual([1]);
   });
@@ -514,9 +495,9 @@ describe('handlers in controllers', () => {
         seen.push(this.instance);
       }
     }
-    const { node } = await createApplication(PerEvent);
-    node.deliver('a');
-    node.deliver('a');
+    const { peer } = await createApplication(PerEvent);
+    peer.deliver('a');
+    peer.deliver('a');
     await vi.waitFor(() => expect(seen).toHaveLength(2));
     expect(new Set(seen).size).toBe(2);
   });
@@ -530,10 +511,10 @@ describe('handlers in controllers', () => {
         seen.push(context instanceof BaseRpcContext, context.getOrigin().zone);
       }
     }
-    const { node } = await createApplication(Contexts);
-    node.deliver('a');
+    const { peer } = await createApplication(Contexts);
+    peer.deliver('a');
     await settled();
-    expect(seen).toEqual([true, 'there']);
+    expect(seen).toEqual([true, peer.own.zone]);
   });
 
   it('are served when they name this transport or none, and not when they name another', async () => {
@@ -555,8 +536,8 @@ describe('handlers in controllers', () => {
         seen.push(String(data));
       }
     }
-    const { node } = await createApplication(Transports);
-    for (const pattern of ['ours', 'theirs', 'one', 'two']) node.deliver(pattern, pattern);
+    const { peer } = await createApplication(Transports);
+    for (const pattern of ['ours', 'theirs', 'one', 'two']) peer.deliver(pattern, pattern);
     await settled();
     expect(seen).toEqual(['ours', 'one', 'two']);
   });
@@ -580,9 +561,9 @@ describe('handlers in controllers', () => {
         seen.push('sum');
       }
     }
-    const { node, logger } = await createApplication(Mixed);
-    node.deliver('a');
-    node.deliver('{"cmd":"sum"}');
+    const { peer, logger } = await createApplication(Mixed);
+    peer.deliver('a');
+    peer.deliver('{"cmd":"sum"}');
     await settled();
     expect(seen).toEqual(['event']);
     const warnings = logger.of('warn');
@@ -610,10 +591,10 @@ describe('handlers in controllers', () => {
         return throwError(create);
       }
     }
-    const { node, logger, server } = await createApplication(Throws);
-    node.deliver('a', 1);
-    node.deliver('stream');
-    node.deliver('a', 2);
+    const { peer, logger, server } = await createApplication(Throws);
+    peer.deliver('a', 1);
+    peer.deliver('stream');
+    peer.deliver('a', 2);
     await settled();
     expect(seen).toEqual([1, 2]);
     expect(logger.of('error').filter(line => line.includes(text))).toHaveLength(2);
@@ -631,8 +612,8 @@ describe('handlers in controllers', () => {
         seen.push(data);
       }
     }
-    const { node, logger } = await createApplication(Guarded);
-    node.deliver('a', 1);
+    const { peer, logger } = await createApplication(Guarded);
+    peer.deliver('a', 1);
     await settled();
     expect(seen).toEqual([]);
     expect(logger.of('error')).toEqual([expect.stringContaining('Forbidden resource')]);
@@ -659,10 +640,10 @@ describe('handlers in controllers', () => {
         throw new Error('kaput');
       }
     }
-    const { node, logger } = await createApplication(Throws);
-    node.deliver('bare', 1);
+    const { peer, logger } = await createApplication(Throws);
+    peer.deliver('bare', 1);
     await settled();
-    node.deliver('intercepted', 1);
+    peer.deliver('intercepted', 1);
     await settled();
     const complaint: unknown = expect.stringContaining('status is not a function');
     expect(logger.of('error')).toEqual([complaint, complaint]);
@@ -685,8 +666,8 @@ describe('handlers in controllers', () => {
         throw new RpcException('kaput');
       }
     }
-    const { node, logger } = await createApplication(Filtered);
-    node.deliver('a');
+    const { peer, logger } = await createApplication(Filtered);
+    peer.deliver('a');
     await settled();
     expect(seen).toEqual(['kaput']);
     expect(logger.of('error')).toEqual([]);

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhClientProxy, GwyhRecordBuilder, GwyhServer } from '../../../../../lib/index.js';
 import { NodeCluster } from '../../../../support/nodes/node-cluster.js';
 import { HAS_HOOKS } from '../../applications.js';
-import { FakeNode } from '../../fake-node.js';
+import { Peer } from '../../peer.js';
 import { MemoryLogger } from '../../memory-logger.js';
 import { listen, startPair, throwing } from '../../servers.js';
 
@@ -123,27 +123,28 @@ describe('a server that listens again after close()', () => {
 });
 
 async function start(handlers, extras = {}) {
-  const [node, logger] = [new FakeNode(), new MemoryLogger()];
-  const server = new GwyhServer(node.asNode, { logger });
+  const { peer, node } = await Peer.start();
+  const logger = new MemoryLogger();
+  const server = new GwyhServer(node, { logger });
   for (const [pattern, handler] of Object.entries(handlers)) server.addHandler(pattern, handler, true, extras);
   await listen(server);
-  return { node, logger, server };
+  return { peer, logger, server };
 }
 
-describe('without a network', () => {
+describe('a server without an application', () => {
   it.each([
     ['throws at once', throwing('No.'), 'could not be handled: No.'],
     ['returns a failing stream', () => throwError(() => new Error('No.')), 'No.'],
-  ])('a handler that %s is counted, and frees its slot', async (_, handler, text) => {
-    const { node, logger, server } = await start({ a: handler }, { concurrency: 1 });
-    for (let i = 0; i < 2; i++) node.deliver('a');
+  ])('counts a handler that %s, and frees its slot', async (_, handler, text) => {
+    const { peer, logger, server } = await start({ a: handler }, { concurrency: 1 });
+    for (let i = 0; i < 2; i++) peer.deliver('a');
     expect(server.metrics()).toMatchObject({ handlerErrors: 2, eventsInFlight: 0, eventsWaiting: 0 });
     expect(logger.of('error')).toEqual(containing(text, text));
   });
 
-  it('a hundred patterns without a handler are logged at most', async () => {
-    const { node, logger } = await start({});
-    for (let i = 0; i <= 100; i++) node.deliver(String(i));
+  it('logs a hundred patterns without a handler at most', async () => {
+    const { peer, logger } = await start({});
+    for (let i = 0; i <= 100; i++) peer.deliver(String(i));
     expect(logger.of('debug')).toHaveLength(100);
   });
 });
