@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { GwyhQueueFullError } from '../../../../lib/shared/errors.js';
-import { CHANNEL, isPending, Lab, times } from '../delivery/lab.js';
+import { CHANNEL, Lab, times } from '../node-lab.js';
 
 function start(settings = {}, members = 0) {
   const lab = new Lab(settings);
-  const { parts } = lab.delivery.receiver;
+  const { parts } = lab;
   times(members, () => lab.add({ names: ['other'] }));
   return { lab, parts, lost: vi.spyOn(parts.undelivered, 'add') };
 }
@@ -27,8 +27,9 @@ describe('an event without links', () => {
   ])('with %j is logged as %i lost', (state, count) => {
     const { isOnly = false, hasJoined = false, pattern, zones, ...settings } = state;
     const { lab, parts, lost } = start({ deliverToSelf: undefined, ...settings });
-    Object.assign(parts.joinState, { isOnlyInstance: () => isOnly, hasJoined });
     const noteCause = vi.spyOn(parts.undelivered, 'noteCause');
+    if (hasJoined) lab.add({ names: null }).become(isOnly ? 'left' : 'down');
+    else if (!isOnly) lab.engine.setSeeds(lab.time, [{ address: '10.0.0.1', port: 6969 }]);
     lab.listen([], CHANNEL);
     lab.emit(pattern, 1, zones);
     expect(lost).toHaveBeenCalledTimes(count);
@@ -36,26 +37,19 @@ describe('an event without links', () => {
   });
 
   it.each([
-    [false, true, 0],
-    [true, false, 0],
-    [true, true, 1],
-  ])(
-    'that is gossiped, with deliverToSelf %s, before the first link %s, counts as %i handled',
-    (deliverToSelf, isFirst, handled) => {
-      const { lab, parts } = start({ deliverToSelf });
-      parts.joinState.isOnlyInstance = () => true;
-      lab.engine.hasHadLink = !isFirst;
-      lab.gossip();
-      lab.engine.hasHadLink = false;
-      expect(lab.delivery.emitter.lone.discard()).toBe(handled);
-    },
-  );
+    [false, 0],
+    [true, 1],
+  ])('that is gossiped, with deliverToSelf %s, counts as %i handled', (deliverToSelf, handled) => {
+    const { lab } = start({ deliverToSelf });
+    lab.gossip();
+    expect(lab.delivery.emitter.lone.discard()).toBe(handled);
+  });
 });
 
 it('an event is logged as unhandled only if its emitter does not handle it either', () => {
   const { lab, lost } = start({}, 1);
   for (const pattern of ['a', 'b', 'other', null]) lab.emit(pattern);
-  expect([lab.unhandled, lost.mock.calls, lab.meter.count]).toEqual([['b'], [], 3]);
+  expect([lab.unhandled, lost.mock.calls, lab.parts.meters.emitted('b').count]).toEqual([['b'], [], 1]);
 });
 
 it('an event whose pattern the serializer hides goes to every listener, and to no group', () => {
@@ -84,16 +78,17 @@ describe('with deliverToSelf', () => {
     expect(lab.sequences).toEqual([1, 4, 5, 6]);
   });
 
-  it.each([true, false])('an emit waits for the own handlers: %s', async deliverToSelf => {
-    const { lab, parts } = start({ deliverToSelf }, 1);
-    parts.handlerScheduler.whenCaughtUp = () => new Promise(() => undefined);
-    expect(await isPending(lab.emit())).toBe(deliverToSelf);
+  it.each([true, false])('an emit waits for the own handlers: %s', deliverToSelf => {
+    const { lab } = start({ deliverToSelf }, 1);
+    const whenCaughtUp = vi.spyOn(lab.parts.handlerScheduler, 'whenCaughtUp');
+    lab.emit();
+    expect(whenCaughtUp.mock.calls).toEqual(deliverToSelf ? [[lab.self.id]] : []);
   });
 });
 
 it('the pump learns whether a message is an event, or belongs to a channel', () => {
-  const { lab, parts } = start({}, 1);
-  const whenSent = vi.spyOn(parts.pump, 'whenSent');
+  const { lab } = start({}, 1);
+  const whenSent = vi.spyOn(lab.pump, 'whenSent');
   lab.emit();
   lab.emit(null, 1, [CHANNEL]);
   expect(whenSent.mock.calls.map(([kind]) => kind)).toEqual(['event', 'channel']);

@@ -1,19 +1,17 @@
 import { beforeEach, expect, it } from 'vitest';
-import { LoneEvents } from '../../../../lib/runtime/events/lone-events.js';
+import { Lab } from '../node-lab.js';
 
-let engine, joinState, lone;
+let lab, lone;
 beforeEach(() => {
-  [engine, joinState] = [{ lastSequence: 0 }, { isOnlyInstance: () => true }];
-  lone = new LoneEvents(
-    { engine, joinState },
-    { hasGroups: (pattern, zones) => pattern === 'grouped' && !zones?.includes('us') },
-  );
+  lab = new Lab();
+  ({ lone } = lab.delivery.emitter);
+  lab.ownGroups.join([{ group: 'g', pattern: 'grouped', wildcards: false, attempts: 1 }], () => true);
 });
 
 /** "own" has a listener on this node, and "raw" has no pattern. */
 function add(...names) {
   for (const name of names) {
-    engine.lastSequence++;
+    lab.engine.lastSequence++;
     lone.add(name === 'own' || name === 'raw' ? undefined : name, undefined, name === 'own');
   }
 }
@@ -33,8 +31,8 @@ it('an event keeps the zones that it was emitted to', () => {
 });
 
 it.each([
-  ['has had a link', () => (engine.hasHadLink = true)],
-  ['expects other instances', () => (joinState.isOnlyInstance = () => false)],
+  ['has had a link', () => lab.add().become('left')],
+  ['expects other instances', () => lab.engine.setSeeds(lab.time, [{ address: '10.0.0.1', port: 6969 }])],
 ])('all are lost if the node %s', (_, act) => {
   add('own', 'grouped');
   act();

@@ -3,7 +3,7 @@ import { Backlog } from '../../../../../lib/runtime/delivery/direct/backlog.js';
 import { ReportRequests } from '../../../../../lib/runtime/delivery/direct/report-requests.js';
 import { EventLog } from '../../../../../lib/runtime/delivery/log/event-log.js';
 import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
-import { Clock, times } from '../lab.js';
+import { Clock, times } from '../../node-lab.js';
 
 let log, backlog, batches, undelivered;
 beforeEach(() => {

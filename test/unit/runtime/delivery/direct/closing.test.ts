@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { settledIdOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
-import { CHANNEL, Lab, times, TOOL } from '../lab.js';
+import { CHANNEL, Lab, times, TOOL } from '../../node-lab.js';
 
 let lab, listener, bystander;
 beforeEach(() => {
@@ -92,7 +92,7 @@ describe('a farewell', () => {
     ['eu', [1]],
     ['us', []],
   ])('for the zone eu, with members in %s, repeats %j', (zone, repeated) => {
-    listener.zone = bystander.zone = zone;
+    for (const { id } of [listener, bystander]) lab.engine.member(id).zone = lab.engine.peer(id).zone = zone;
     lab.emit('x', 1, ['eu']);
     expect(sayFarewell().repeated).toEqual(repeated);
   });
@@ -114,7 +114,7 @@ describe('a farewell', () => {
   ])('%s', (_, { bytes = 1_024, others = 6, confirmed = 1 }, type) => {
     times(others + 1, () => lab.add({ names: ['b'] }));
     const members = [...lab.members.values()];
-    for (const [i, member] of members.entries()) member.roundTrip = { minimumMs: i };
+    for (const [i, member] of members.entries()) member.setRoundTrip(i);
     lab.pass(40_000);
     lab.emit('a', bytes);
     listener.confirm(confirmed);
@@ -132,8 +132,7 @@ describe('a farewell', () => {
     lab.gossip();
     lab.emit();
     sayFarewell();
-    const other = new Lab();
-    other.self.id = listener.id;
+    const other = new Lab({ id: listener.id });
     for (const { kind, id, body } of listener.inbox.filter(({ settled, flags }) => settled ?? flags & Flag.farewell))
       other.receive({ from: lab.self.id, kind, id, body });
     expect([other.sequences, other.missed]).toEqual([[1, 2], []]);

@@ -1,13 +1,15 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CopyAllowance } from '../../../../../lib/runtime/delivery/direct/copy-allowance.js';
-import { times } from '../lab.js';
+import { Lab, times } from '../../node-lab.js';
 
 const KIB = 1_024;
-const listeners = times(128, id => ({ member: { id } }));
-let allowance, congested;
+const lab = new Lab();
+const listeners = times(128, () => ({ member: lab.add(null) }));
+const congest = count => listeners.forEach(({ member }, i) => (member.isCongested = i < count));
+let allowance;
 beforeEach(() => {
-  congested = 0;
-  allowance = new CopyAllowance({ unicast: { isCongested: id => id < congested } });
+  congest(0);
+  allowance = new CopyAllowance(lab.engine);
 });
 
 /** Offers an event whose copies have this many KiB in all. */
@@ -35,7 +37,7 @@ describe('a link counts as thin, and is allowed 128 KiB,', () => {
   ])('after a second with %i KiB and %i of 128 paths congested: %s', (kib, count, isThin) => {
     admits(100, 0);
     admits(kib, 1_000);
-    congested = count;
+    congest(count);
     expect([admits(129, 2_000), admits(128, 2_000)]).toEqual([!isThin, true]);
   });
 
@@ -43,10 +45,10 @@ describe('a link counts as thin, and is allowed 128 KiB,', () => {
     [128, [false, true, true]],
     [129, [false, false, true]],
   ])('for periods of ten minutes, which an average of %i KiB/s ends or renews', (rate, expected) => {
-    congested = 128;
+    congest(128);
     admits(129, 0);
     admits(rate * 600 - 129, 1_000);
-    congested = 0;
+    congest(0);
     expect([600_000, 601_000, 1_201_000].map(now => admits(129, now))).toEqual(expected);
   });
 });

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { GwyhQueueFullError } from '../../../../../lib/shared/errors.js';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
-import { CHANNEL, isPending, Lab, times, TOOL } from '../lab.js';
+import { CHANNEL, isPending, Lab, times, TOOL } from '../../node-lab.js';
 
 let lab, listener, bystander;
 function start(options, profile, fields) {
@@ -127,7 +127,7 @@ describe('a listener', () => {
     listener.announce({ names: null });
     lab.pass(5_000);
     expect([listener.inbox, lab.sender.longestQueue.waiting]).toEqual([[], 0]);
-    listener.setProfile();
+    listener.announce();
     listener.become('up');
     expect(listener.take()).toMatchObject([{ count: 1, isGossiped: false }]);
   });
@@ -166,7 +166,11 @@ describe('an emit', () => {
     const wait = burst(1);
     expect(await isPending(wait)).toBe(true);
     act();
-    expect([await isPending(wait), lab.leftBehind, lab.waits]).toEqual([false, [], [`"a" for ${listener.id}`]]);
+    expect([await isPending(wait), lab.leftBehind, lab.waits]).toEqual([
+      false,
+      [],
+      [expect.stringMatching(/^"a" for "shop" on "pod"/)],
+    ]);
   });
 
   it('waits above 64 KiB after half a second', async () => {
@@ -337,6 +341,7 @@ it.each([
   lab.emit();
   act();
   listener.become('left');
+  lab.pass(30_000);
   expect(lab.counters.broadcastsUndelivered).toBe(count);
 });
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { shortenPositions } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
-import { Lab, times } from '../lab.js';
+import { Lab, times } from '../../node-lab.js';
 
 it.each([
   [8, 'order.0', []],

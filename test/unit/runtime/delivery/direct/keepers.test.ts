@@ -1,14 +1,14 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { decodePart } from '../../../../../lib/runtime/delivery/messages/farewell-messages.js';
 import { settledIdOf, shortIdOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
-import { Lab, times, TOOL } from '../lab.js';
+import { Lab, times, TOOL } from '../../node-lab.js';
 
 /** The later a member was added, the nearer it is. Only the first one listens. */
 let lab, members, listener;
 beforeEach(() => {
   lab = new Lab();
-  members = times(10, i => lab.add({ names: [i === 0 ? 'a' : 'b'] }, { roundTrip: { minimumMs: 10 - i } }));
+  members = times(10, i => lab.add({ names: [i === 0 ? 'a' : 'b'] }).setRoundTrip(10 - i));
   [listener] = members;
   lab.pass(40_000);
 });
@@ -26,11 +26,11 @@ const keeperIndexes = () => members.flatMap((each, i) => (each.take('farewellEnd
 describe('a large farewell', () => {
   it.each([
     ['all links are fine', [8, 9], () => undefined],
-    ['the nearest is unresponsive', [7, 8], () => (members[9].isUnresponsive = true)],
-    ['the nearest is closing', [7, 8], () => Object.defineProperty(members[9].catalog, 'isWithdrawn', { value: true })],
+    ['the nearest is unresponsive', [7, 8], () => members[9].stopAnswering()],
+    ['the nearest is closing', [7, 8], () => members[9].announce({ names: ['b'], handling: { draining: true } })],
     ['the nearest is a tool', [7, 8], () => Object.assign(members[9], TOOL).announce({ names: ['b'] })],
-    ['the nearest is still starting', [8, 9], () => members.push(lab.add(null, { roundTrip: { minimumMs: 0 } }))],
-    ['only one link is fine', [], () => members.slice(1).forEach(each => (each.isUnresponsive = true))],
+    ['the nearest is still starting', [8, 9], () => members.push(lab.add(null).setRoundTrip(0))],
+    ['only one link is fine', [], () => members.slice(1).forEach(each => each.stopAnswering())],
   ])('if %s, goes to the members %j', (_, keepers, act) => {
     emit('a', 2_000);
     act();
@@ -47,7 +47,7 @@ describe('a large farewell', () => {
       { kind: Kind.events, id: 1 },
     ]);
     expect([members[9].take('farewellEnd'), members[1].take()]).toMatchObject([[{ id: 2 }], []]);
-    lab.engine.unicast.busySince = id => (lab.get(id).isAcknowledged ? lab.time + 1 : lab.time);
+    lab.engine.unicast.busySince = id => (lab.members.get(id).isAcknowledged ? lab.time + 1 : lab.time);
     const acts = [() => undefined, () => (members[9].isAcknowledged = true), () => members[8].become('down')];
     expect(acts.map(act => [act(), lab.sender.farewell.unackedKeepers][1])).toEqual([2, 1, 0]);
   });
@@ -56,10 +56,8 @@ describe('a large farewell', () => {
     [2_000, true],
     [10, false],
   ])('of %i bytes follows the preambles, at the keepers: %s', (bytes, isKept) => {
-    const { preambles } = lab.sender.parts;
     emit('a', bytes);
-    for (const method of ['peekForGossip', 'takeForGossip'])
-      vi.spyOn(preambles, method).mockReturnValue([Uint8Array.of(1)]);
+    lab.sendAhead();
     sayFarewell();
     const first = members[9].take('farewellPart').map(({ id, body }) => decodePart(id, body).kind)[0];
     expect([first, members[1].take('preamble').length]).toEqual(isKept ? [Kind.preamble, 0] : [undefined, 1]);
@@ -87,7 +85,7 @@ it.each([
   [30, 0],
   [40, 10],
 ])('a farewell after %i long topics names %i members that the merged position could mislead', (count, named) => {
-  members.forEach(each => (each.isUnresponsive = true));
+  members.forEach(each => each.stopAnswering());
   times(count, i => lab.emit(String(i).padEnd(1_000, 'x')));
   expect(sayFarewell().settled).toHaveLength(named);
 });

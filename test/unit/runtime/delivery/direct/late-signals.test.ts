@@ -1,13 +1,18 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { PressureLevel } from '../../../../../lib/engine/context/pressure.js';
 import { LateSignals } from '../../../../../lib/runtime/delivery/direct/late-signals.js';
+import { override } from '../../../../support/nodes/wired-node.js';
+import { Lab } from '../../node-lab.js';
 
 /** A listener that lacks one event from each second since the time 0. The sequence of an event is its second + 1. */
-let world, listener, host, signals, sent;
+let engine, other, world, listener, host, signals, sent;
 beforeEach(() => {
-  world = { queued: 0, rate: 0, isCalm: true, canGossip: true, announcedMs: 0, level: 0, heardAt: 0, congestedAt: 0 };
+  world = { queued: 0, rate: 0, isCalm: true, canGossip: true, announcedMs: 0, level: 0 };
   sent = [];
-  const member = { id: 'a', silentSince: Infinity };
+  const lab = new Lab();
+  ({ engine } = lab);
+  other = lab.add(null);
+  const member = { id: other.id, silentSince: Infinity };
   listener = {
     member,
     lane: { last: 99 },
@@ -23,17 +28,8 @@ beforeEach(() => {
     lastOwedUpTo: last => [last],
     sendWarning: (overdue, last) => sent.push(overdue === 0 ? `forewarning ${last}` : `warning ${overdue}-${last}`),
   };
-  const engine = {
-    pressure: {
-      announcedMs: () => world.announcedMs,
-      level: () => world.level,
-      get congestedAt() {
-        return world.congestedAt;
-      },
-    },
-    peer: () => (world.hasNoSession ? undefined : { lastReceivedAt: world.heardAt }),
-    unicast: { queuedFor: () => world.queued, busySince: () => 0 },
-  };
+  override(engine.pressure, { announcedMs: () => world.announcedMs, level: () => world.level });
+  override(engine.unicast, { queuedFor: () => world.queued });
   host = {
     parts: { engine },
     canGossip: () => world.canGossip,
@@ -53,6 +49,10 @@ function arrange({ silentSince = Infinity, isDown, isVisitor, usesNotices, isFor
   listener.backlog.isForService = isForService;
   host.isGossipPaused = isGossipPaused;
   Object.assign(world, rest);
+  engine.pressure.congestedAt = rest.congestedAt ?? 0;
+  other.path = 'silent';
+  other.heardAt = rest.heardAt ?? 0;
+  if (rest.hasNoSession) other.become('down');
 }
 const FULL = { queued: 32_769 };
 const CONGESTED = { isCalm: false, silentSince: 0 };

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { CACHE_LANE } from '../../../../../lib/runtime/messaging/channels/channel.js';
-import { CHANNEL, Lab, times, TOOL } from '../lab.js';
+import { CHANNEL, Lab, times, TOOL } from '../../node-lab.js';
 
 let lab, parts, listener, bystander;
 beforeEach(() => {
   lab = new Lab();
-  ({ parts } = lab.sender);
+  ({ parts } = lab);
   [listener, bystander] = [lab.add({ lanes: ['', CHANNEL, CACHE_LANE] }), lab.add({ names: ['b'] })];
 });
 const burst = (count, zones) => times(count, () => lab.emit('a', 100_000, zones));
@@ -26,7 +26,7 @@ it('diagnostics are told of each change of the route', () => {
     state,
     channel: 'news',
   }));
-  expect(publish.mock.calls.flat()).toEqual(routes);
+  expect(publish.mock.calls.flat().filter(({ subject }) => subject === 'route')).toEqual(routes);
 });
 
 it.each([
@@ -58,30 +58,23 @@ it('the longest queue has its events and bytes', () => {
   expect(lab.sender.longestQueue).toEqual({ waiting: 2, waitingBytes: 200_008 });
 });
 
-const firstBytes = messages => messages.map(({ preambles }) => preambles?.[0][0]);
+const hasPreambles = messages => messages.map(({ preambles }) => preambles !== undefined);
 
 describe('preambles', () => {
-  beforeEach(() => {
-    for (const [method, byte] of [
-      ['takeForMember', 1],
-      ['takeForGreeting', 2],
-      ['takeForGossip', 3],
-    ])
-      vi.spyOn(parts.preambles, method).mockReturnValue([Uint8Array.of(byte)]);
-    vi.spyOn(parts.preambles, 'has').mockImplementation(lane => lane === CHANNEL);
-  });
+  beforeEach(() => lab.sendAhead());
 
   it('precede events, but no poll, and no message of their own channel', () => {
     lab.emit();
+    lab.sendAhead();
     lab.emit(null, 1, [CHANNEL]);
     listener.confirm(0, { request: 'idle' });
-    expect(firstBytes(listener.take())).toEqual([1, undefined, undefined]);
+    expect(hasPreambles(listener.take())).toEqual([true, false, false]);
   });
 
   it('precede only the greeting of their own channel', () => {
     lab.emit();
     lab.emit(null, 1, [CHANNEL]);
-    expect(firstBytes(lab.add({ lanes: ['', CHANNEL] }).take('eventPositions'))).toEqual([undefined, 2]);
+    expect(hasPreambles(lab.add({ lanes: ['', CHANNEL] }).take('eventPositions'))).toEqual([false, true]);
   });
 
   it.each([
@@ -178,7 +171,7 @@ it.each([
 ])(
   'a listener that stops %s is logged with %i events, of which %i are undelivered',
   (_, logged, count, before, after) => {
-    const stopped = vi.spyOn(parts.leftBehind, 'listenerStopped');
+    const stopped = vi.spyOn(lab.running.leftBehind, 'listenerStopped');
     const other = before();
     burst(5);
     after?.(other);
@@ -188,7 +181,7 @@ it.each([
 );
 
 it('a tool that stops is not logged', () => {
-  const stopped = vi.spyOn(parts.leftBehind, 'listenerStopped');
+  const stopped = vi.spyOn(lab.running.leftBehind, 'listenerStopped');
   const tool = lab.add({ names: ['c'] }, TOOL);
   times(5, () => lab.emit('c', 100_000));
   tool.become('left');
@@ -222,7 +215,7 @@ it.each([
 it.each([
   ['an event', () => lab.emit()],
   ['an event for a service', () => lab.sender.audiences.findService({ service: 'shop', pattern: 'a' }, lab.time)],
-  ['a change of members', () => bystander.become('suspect')],
+  ['a change of members', () => lab.add()],
 ])('%s forgets a member that has been down for ten minutes', (_, act) => {
   listener.become('down');
   const isKnownAfter = ms => [lab.pass(ms), act(), lab.sender.audiences.get(listener.id) !== undefined][2];

@@ -1,42 +1,39 @@
-import { expect, it } from 'vitest';
-import { ToolPolls } from '../../../../../lib/runtime/delivery/gossip/tool-polls.js';
-import { Clock } from '../lab.js';
+import { beforeEach, expect, it } from 'vitest';
+import { Lab, times, TOOL } from '../../node-lab.js';
 
-function start(hasVisitors) {
-  const [clock, calls] = [new Clock(), []];
-  const poller = { round: 0, request: () => calls.push('poll') };
-  const pump = { drainAfterCommand: () => [poller.round++, calls.push('drain')] };
-  const polls = new ToolPolls({ engine: { poller }, pump, scheduler: clock.scheduler }, { hasVisitors });
-  return { clock, calls, poller, polls };
+let lab, poller;
+beforeEach(() => {
+  lab = new Lab();
+  ({ poller } = lab.engine);
+  lab.add();
+});
+
+/** A burst makes the engine poll. */
+function burst() {
+  poller.poll(lab.time);
+  lab.gossip();
+}
+
+function countPollsIn(ms) {
+  const { round } = poller;
+  lab.pass(ms);
+  poller.sendPending(lab.time);
+  return poller.round - round;
 }
 
 it('the last poll of a burst is repeated four times for a tool, a second apart, whatever single events follow', () => {
-  const { clock, calls, poller, polls } = start(true);
-  poller.round++;
-  for (let second = 0; second < 6; second++) {
-    polls.sent();
-    clock.pass(999);
-    expect(calls).toEqual([]);
-    clock.pass(1);
-    expect(calls.splice(0)).toEqual(second < 4 ? ['poll', 'drain'] : []);
-  }
-});
-
-it.each([
-  [false, 1],
-  [true, 0],
-])('nothing is repeated with a tool (%s) after %i polls', (hasVisitors, round) => {
-  const { clock, poller, polls } = start(hasVisitors);
-  poller.round = round;
-  polls.sent();
-  expect(clock.isIdle).toBe(true);
+  lab.add({}, TOOL);
+  burst();
+  const polls = times(6, () => {
+    lab.gossip();
+    return [999, 1].map(countPollsIn).join();
+  });
+  expect(polls).toEqual(['0,1', '0,1', '0,1', '0,1', '0,0', '0,0']);
 });
 
 it('a burst before the tool came is not repeated', () => {
-  const [clock, audiences] = [new Clock(), { hasVisitors: false }];
-  const polls = new ToolPolls({ engine: { poller: { round: 1 } }, scheduler: clock.scheduler }, audiences);
-  polls.sent();
-  audiences.hasVisitors = true;
-  polls.sent();
-  expect(clock.isIdle).toBe(true);
+  burst();
+  lab.add({}, TOOL);
+  lab.gossip();
+  expect(countPollsIn(5_000)).toBe(0);
 });

@@ -9,7 +9,7 @@ import { GossipOrder } from '../../../../../lib/runtime/delivery/log/gossip-orde
 import { PagePool } from '../../../../../lib/runtime/delivery/log/page-pool.js';
 import { Positions, Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { SeededRandom } from '../../../../../lib/testing/seeded-random.js';
-import { Clock, times } from '../lab.js';
+import { Clock, times } from '../../node-lab.js';
 
 const [A, B] = ['a', 'b'].map(pattern => new Topic('', pattern));
 let clock, log, batcher, audience, sent, undelivered;

@@ -3,7 +3,9 @@ import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { Consumer } from '../../../../../lib/runtime/delivery/pacing/consumer.js';
 import { afterBoth, Pacer } from '../../../../../lib/runtime/delivery/pacing/pacer.js';
 import { WaitBudget } from '../../../../../lib/runtime/delivery/pacing/wait-budget.js';
-import { Clock, isPending, times } from '../lab.js';
+import { NodeCluster } from '../../../../support/nodes/node-cluster.js';
+import { watch } from '../../../../support/nodes/wired-node.js';
+import { Clock, isPending, times } from '../../node-lab.js';
 
 class Worker extends Consumer {
   pending = 0;
@@ -22,11 +24,9 @@ class Worker extends Consumer {
 let clock, pacer, worker, others, logged, isHandling;
 beforeEach(() => {
   [clock, worker, others, logged, isHandling] = [new Clock(), new Worker(), [], [], false];
-  pacer = new Pacer(
-    clock.scheduler,
-    { add: (since, now, name) => logged.push([now - since, name()]) },
-    () => isHandling,
-  );
+  const { backpressure } = new NodeCluster().create().parts;
+  watch(backpressure, 'add', (since, now, name) => logged.push([now - since, name()]));
+  pacer = new Pacer(clock.scheduler, backpressure, () => isHandling);
 });
 
 function emit(pending, unsent = 0) {

@@ -8,13 +8,12 @@ import {
 import { settledIdOf, shortIdOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
 import { encodePreamble } from '../../../../../lib/runtime/preambles/preamble-codec.js';
-import { CHANNEL, encodeEvent, Lab, times } from '../lab.js';
+import { CHANNEL, encodeEvent, Lab, times } from '../../node-lab.js';
 
 let lab, parts, emitter, first, second;
 beforeEach(() => {
   lab = new Lab();
   ({ parts } = lab.delivery.receiver);
-  parts.messenger.isCrowded = () => false;
   [emitter, first, second] = times(3, () => lab.add());
   lab.pass(30_000);
 });
@@ -25,7 +24,7 @@ const owe = (more, from) => refer({ owed: [shortIdOf(lab.self.id)], ...more }, f
 const countRequests = () => [first, second].map(each => each.take('farewellRequest').length);
 const sendPart = (from, kind, body, { id = 1, keptMs = 0, origin = emitter } = {}) =>
   from.send('farewellPart', id, encodePart(origin.id, { kind, body }, keptMs));
-const announce = () => lab.delivery.farewells.interestChanged();
+const announce = (names = ['a', 'c']) => lab.listen(names);
 const rejoin = () => ['down', 'up'].forEach(type => emitter.become(type));
 
 const unknown = i => Object.assign(Object.create(emitter), { id: String(i).padStart(32, 'a') });
@@ -38,14 +37,14 @@ describe('a referral', () => {
     ['the emitter has returned within 30 s', 1, () => [rejoin(), lab.pass(29_999), first.become('suspect')]],
     ['the emitter has returned 30 s ago', 0, () => [rejoin(), lab.pass(30_000)]],
     ['the emitter is only suspected', 0, () => emitter.become('suspect')],
-    ['the emitter came up during the join', 0, () => [(lab.wasListConfirmed = false), rejoin()]],
+    [
+      'the emitter came up during the join',
+      0,
+      () => [(lab.messaging.join.isListConfirmed = false), lab.messaging.join.ready(lab.time), rejoin()],
+    ],
     ['the interest is younger than 30 s', 1, () => [announce(), lab.pass(29_999)]],
     ['the interest is 30 s old', 0, () => [announce(), lab.pass(10_000), announce(), lab.pass(20_000)]],
-    [
-      'the interest has grown since',
-      1,
-      () => [announce(), lab.pass(9), lab.listen(['b']), announce(), lab.pass(29_999)],
-    ],
+    ['the interest has grown since', 1, () => [announce(), lab.pass(9), announce(['b']), lab.pass(29_999)]],
     ['the process has stalled for a second too long', 1, () => [announce(), (lab.time += 31_000), lab.pass(0)]],
     ['the process has stalled for less', 0, () => [announce(), (lab.time += 30_999), lab.pass(0)]],
   ])('when %s causes %i requests', (_, count, act) => {
@@ -56,7 +55,7 @@ describe('a referral', () => {
 
   it('is not followed by a new listener that it names as settled', () => {
     announce();
-    refer({ settled: [settledIdOf(lab.self.id, 0)] });
+    refer({ settled: [settledIdOf(lab.self.id, 1)] });
     expect(countRequests()).toEqual([0, 0]);
   });
 
@@ -181,7 +180,8 @@ describe('a keeper', () => {
 
   it('stays silent if the farewell would crowd the stream', () => {
     deposit(emitter, [100]);
-    parts.messenger.isCrowded = (_, bytes) => bytes > 100;
+    lab.engine.unicast.queuedBytes = parts.messenger.maxBytes / 2 - 100;
+    lab.engine.unicast.queuedFor = () => lab.engine.unicast.queuedBytes;
     expect(isAnswered()).toBe(false);
   });
 

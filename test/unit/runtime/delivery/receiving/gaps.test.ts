@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Flag, QUEUED } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
-import { ForeignRepairs } from '../../../../../lib/runtime/delivery/receiving/foreign-repairs.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
-import { CHANNEL, encodeEvent, Lab, times } from '../lab.js';
+import { watch } from '../../../../support/nodes/wired-node.js';
+import { CHANNEL, encodeEvent, Lab, times } from '../../node-lab.js';
 
 let lab, emitter, receiver, gaps;
 beforeEach(() => {
   lab = new Lab();
   [emitter, gaps] = [lab.add(), []];
   ({ receiver } = lab.delivery);
-  receiver.parts.diagnostics.publish = gap => gaps.push(gap);
+  watch(lab.parts.diagnostics, 'publish', gap => gaps.push(gap));
 });
 
 const poll = (last, more) => emitter.sendEvent(last, { count: 0, flags: Flag.report, ...more });
@@ -76,14 +76,14 @@ it('held events count as memory until they are delivered, and do not share the b
 });
 
 it.each([true, false])('the engine expects gossip from the first event on only in an ordered lane: %s', isOrdered => {
-  lab.isOrdered = isOrdered;
+  lab.parts.settings.ordered = isOrdered;
   const expectFrom = vi.spyOn(lab.engine, 'expectFrom');
   times(2, i => emitter.gossip(5 + i));
   expect(expectFrom.mock.calls).toEqual(isOrdered ? [[emitter.id, 5]] : []);
 });
 
 it('an unordered lane does not raise missed ahead of the next event', () => {
-  lab.isOrdered = false;
+  lab.parts.settings.ordered = false;
   emitter.sendEvent(3, { flags: Flag.first });
   expect([lab.delivered, lab.missed.length]).toEqual([['d3'], 1]);
 });
@@ -155,28 +155,6 @@ describe('a repair', () => {
     repair(other, 1);
     lab.pass(1_000);
     expect([lab.delivered, lab.missed]).toMatchObject([['d1'], [{ count: 1 }]]);
-  });
-
-  it('from another service is refused while an event of this service is missing', () => {
-    const inbox = { received: 3, reportMissed: vi.fn<() => void>() };
-    const repairs = new ForeignRepairs(inbox);
-    [5, 4].forEach(sequence => repairs.expect(sequence));
-    expect([3, 4, 5].map(received => Object.assign(inbox, { received }) && repairs.admit())).toEqual([
-      false,
-      false,
-      true,
-    ]);
-    expect(inbox.reportMissed).not.toHaveBeenCalled();
-  });
-
-  it('from another service raises missed once if it turns out to have skipped an event', () => {
-    const inbox = { received: 3, reportMissed: vi.fn<() => void>() };
-    const repairs = new ForeignRepairs(inbox);
-    repairs.admit();
-    inbox.received = 6;
-    repairs.admit();
-    const counts = [3, 4, 5].map(sequence => [repairs.expect(sequence), inbox.reportMissed.mock.calls.length][1]);
-    expect([counts, inbox.reportMissed.mock.calls]).toEqual([[0, 1, 1], [['lost']]]);
   });
 });
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
-import { Lab, times } from '../lab.js';
+import { Lab, times } from '../../node-lab.js';
 
 let lab, emitter;
 beforeEach(() => {
@@ -30,6 +30,7 @@ describe('a forewarning', () => {
   });
 
   it('raises nothing if its events arrive', () => {
+    lab.pass(30_000);
     forewarn(2);
     emitter.sendEvent(2);
     expect([countMissedAfter(10_000), lab.isIdle]).toEqual([0, true]);

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Flag, QUEUED } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { settledIdOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
-import { CHANNEL, encodeEvent, Lab, times } from '../lab.js';
+import { CHANNEL, encodeEvent, Lab, times } from '../../node-lab.js';
 
 let lab, emitter;
 function start(options) {
@@ -64,6 +64,7 @@ describe('direct events', () => {
   });
 
   it.each(['', CHANNEL])('follow the report of those that the emitter has dropped, in lane %j', lane => {
+    lab.node.channel('news');
     lab.listen(['a'], lane);
     emitter.sendEvent(4, { flags: Flag.first | Flag.behind, lane, epoch: 1 });
     expect([lab.delivered, lab.leftBehind, lab.drops]).toEqual([['!', 'd4'], ['self'], ['segment_lost']]);
@@ -76,7 +77,7 @@ describe('direct events', () => {
     lab.listen(['a', 'b']);
     emitter.sendEvent(1);
     emitter.sendEvent(2);
-    expect([lab.delivered, emitter.take('profiles').length, awaitMissed()]).toEqual([[], 1, ['delayed after 9 s']]);
+    expect([lab.delivered, emitter.profilesReceived, awaitMissed()]).toEqual([[], 1, ['delayed after 9 s']]);
   });
 
   it('are refused above maxMessageBytes, which is no limit for a batch', () => {
@@ -171,7 +172,7 @@ describe('missed', () => {
   it.each([true, false])(
     'covers events between the first gossiped one and the join in an ordered lane: %s',
     isOrdered => {
-      lab.isOrdered = isOrdered;
+      lab.parts.settings.ordered = isOrdered;
       emitter.gossip(1);
       emitter.sendPositions({ a: 2 }, { at: 0, offset: 1 });
       expect(awaitMissed()).toHaveLength(Number(isOrdered));
@@ -216,7 +217,7 @@ const fence = a => emitter.sendPositions({ a }, { offset: 1 });
 
 describe('the order of emission', () => {
   it.each([true, false])('holds direct events for earlier gossip in an ordered lane: %s', isOrdered => {
-    lab.isOrdered = isOrdered;
+    lab.parts.settings.ordered = isOrdered;
     emitter.sendEvent(2, { previous: 0, after: 1, flags: Flag.report });
     emitter.sendEvent(3);
     emitter.gossip(1);
@@ -226,7 +227,7 @@ describe('the order of emission', () => {
   });
 
   it.each([true, false])('holds gossip for earlier direct events in an ordered lane: %s', isOrdered => {
-    lab.isOrdered = isOrdered;
+    lab.parts.settings.ordered = isOrdered;
     fence(1);
     emitter.gossip(2);
     emitter.sendEvent(1);
@@ -268,11 +269,12 @@ describe('the order of emission', () => {
   });
 
   it('waits for settled gossip while the engine may still hold it', () => {
-    lab.settledGossip = lab.engine.waitingEvents = 1;
+    lab.settledGossip = 1;
+    lab.engine.context.events.push({ type: 'gap_skipped' });
     emitter.sendEvent(2, { previous: 0, after: 1 });
     emitter.gossip(3);
     expect(lab.delivered).toEqual([]);
-    lab.engine.waitingEvents = 0;
+    lab.engine.nextEvent();
     lab.pass(25);
     expect(lab.delivered).toEqual(['!', 'd2', 'g3']);
   });
@@ -358,6 +360,7 @@ describe('handlers', () => {
     [{}, 25],
     [{ utilization: 1 }, 1_000],
   ])('that were busy at a poll are reported once more, with a load of %j', (load, ms) => {
+    lab.pass(30_000);
     lab.load = { utilization: 1 };
     poll(0);
     lab.pass(1_000);
@@ -419,8 +422,7 @@ it('a farewell delivers the events that this node wants and lacks', () => {
 });
 
 it('forgets the oldest of over 4,096 departed emitters', () => {
-  const departed = times(4_098, () => lab.add(null, { become() {}, state: 'left' }));
-  Object.defineProperty(lab.engine, 'members', { value: [emitter] });
+  const departed = times(4_098, () => lab.add(null, { become() {} }));
   emitter.sendEvent(1);
   departed.forEach((each, i) => each.sendPositions(i === 0 ? { a: 1 } : {}));
   emitter.sendEvent(1);
@@ -439,7 +441,7 @@ it('a poll does not raise the sequences of later events', () => {
 });
 
 it('an unordered lane delivers gossip that a direct event has passed', () => {
-  lab.isOrdered = false;
+  lab.parts.settings.ordered = false;
   emitter.sendEvent(2, { previous: 0, after: 1 });
   emitter.gossip(1);
   emitter.sendEvent(3);
@@ -449,7 +451,7 @@ it('an unordered lane delivers gossip that a direct event has passed', () => {
 it.each([true, false])(
   'gossip does not postpone missed for direct events that a fence names, ordered: %s',
   isOrdered => {
-    lab.isOrdered = isOrdered;
+    lab.parts.settings.ordered = isOrdered;
     emitter.sendPositions({ a: 1 }, { offset: 1 });
     for (let sequence = 1; sequence <= 10; sequence++) {
       emitter.gossip(sequence);

@@ -3,13 +3,12 @@ import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { decodeOutcome, decodeStatus } from '../../../../../lib/runtime/delivery/messages/outcome-messages.js';
 import { decodeFailure, encodeGroupMessage } from '../../../../../lib/runtime/messaging/group-messages.js';
-import { Lab, times } from '../lab.js';
+import { Lab, times } from '../../node-lab.js';
 
 let lab, emitter, service, events, isTaking;
 const handle = (_, event) => events.push(event) && isTaking;
 beforeEach(() => {
   lab = new Lab();
-  lab.self.setProfile({});
   [emitter, events, isTaking] = [lab.add(), [], true];
   ({ service } = lab.delivery.receiver);
   lab.ownGroups.listen(handle, { names: ['a'], wildcards: [] });
@@ -108,7 +107,7 @@ describe('an event for this service', () => {
     [4, '1 done'],
     [3, undefined],
   ])('counts only its payload against a maxMessageBytes of %i', (limit, outcome) => {
-    lab.settings.maxMessageBytes = limit;
+    lab.parts.settings.maxMessageBytes = limit;
     send(1);
     events[0]?.end();
     expect(outcomes()[0]).toBe(outcome);
@@ -166,10 +165,10 @@ describe('an outcome', () => {
   it.each([
     [false, []],
     [true, ['1 done']],
-  ])('goes to an emitter that has left only if it has a session: %s', (hasSession, expected) => {
+  ])('goes to an emitter that is down only if it has a session: %s', (hasSession, expected) => {
     send(1);
-    emitter.become('left');
-    if (hasSession) lab.engine.peer = () => emitter;
+    emitter.become('down');
+    if (hasSession) emitter.link();
     events[0].end();
     expect(outcomes()).toEqual(expected);
   });

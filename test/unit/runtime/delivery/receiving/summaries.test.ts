@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { PressureLevel } from '../../../../../lib/engine/context/pressure.js';
 import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
-import { Lab, times } from '../lab.js';
+import { Lab, times } from '../../node-lab.js';
 
 let lab, emitter, other;
 beforeEach(() => {
@@ -33,8 +33,8 @@ describe('an emitter counts as failed', () => {
   });
 
   it('at once if it was ending, and goes down', () => {
-    emitter.state = 'down';
-    lab.delivery.memberChanged({ type: 'left', member: emitter });
+    emitter.announce({ handling: { ending: true } });
+    emitter.become('down');
     expect(waysAfter(0)).toEqual(['unicast']);
   });
 
