@@ -166,3 +166,24 @@ it('an error event of a plain socket is reported, and does not crash the process
   spy.mock.contexts.at(-1).emit('error', Object.assign(new Error('recvmsg'), { code: 'ENOBUFS' }));
   expect(errors).toEqual(['ENOBUFS']);
 });
+
+describe('the network of the system', () => {
+  it('lets all promises react before it goes on, those that come of them included', async () => {
+    const order: string[] = [];
+    const chain = async () => {
+      for (let i = 0; i < 20; i++) await undefined;
+      order.push('reactions');
+    };
+    await new Promise<void>(resolve => {
+      setImmediate(() => {
+        void chain();
+        setImmediate(() => {
+          order.push('next turn');
+          resolve();
+        });
+        udpNetwork.afterReactions!(() => order.push('after'));
+      });
+    });
+    expect(order).toEqual(['reactions', 'after', 'next turn']);
+  });
+});

@@ -8,6 +8,7 @@ import {
   TURN_BYTES,
 } from '../../../../../lib/runtime/messaging/pump/broadcast-queue.js';
 import { GwyhClosedError, GwyhQueueFullError } from '../../../../../lib/shared/errors.js';
+import { CHANNEL, times } from '../../node-lab.js';
 
 const MAX_BYTES = 100 * (ENTRY_BYTES + 1);
 
@@ -157,6 +158,59 @@ describe('closing', () => {
     const waiting = broadcast(payload(1));
     queue.close(new GwyhClosedError('closed'));
     await expect(waiting).rejects.toThrow('closed');
+    expect([queue.length, queue.bytes]).toEqual([0, 0]);
+  });
+});
+
+const enqueue = (bytes, zones) =>
+  void queue.enqueue(new Uint8Array(bytes), zones, () => undefined).catch(() => undefined);
+
+describe('with a lane for a channel, the send queue', () => {
+  let room;
+  beforeEach(() => {
+    [room, sent] = [0, []];
+    const send = (_payload, zones, isForced) => {
+      if (!isForced && room-- <= 0) return 'queue_full';
+      sent.push(zones ? 'channel' : 'own');
+      return 'accepted';
+    };
+    queue = new BroadcastQueue(send, 4 * ENTRY_BYTES, () => undefined);
+  });
+
+  it('gives its lanes equal bytes', () => {
+    times(4, () => enqueue(968));
+    times(8, () => enqueue(468, [CHANNEL]));
+    room = 2;
+    queue.retry();
+    expect(sent).toEqual(['own', 'channel', 'channel', 'own', 'channel', 'channel']);
+  });
+
+  it('lets a lane catch up on at most 256 KiB without waiting for room', () => {
+    room = 1;
+    queue.trySend(new Uint8Array(1_000_000), undefined);
+    expect(times(5, () => queue.trySend(new Uint8Array(65_536 - 32), [CHANNEL]))).toEqual([
+      true,
+      true,
+      true,
+      true,
+      false,
+    ]);
+  });
+
+  it('keeps the order of a lane for notices, and when it is full drops those that nothing depends on', () => {
+    const notify = isKept => queue.notify(new Uint8Array(1), ['notice'], undefined, isKept);
+    enqueue(1);
+    room = 1;
+    times(3, () => notify(false));
+    expect([queue.length, queue.isFull(''), queue.isFull(CHANNEL)]).toEqual([3, true, false]);
+    notify(true);
+    expect([sent, queue.length, queue.countBroadcasts(), queue.memoryOf('')]).toEqual([
+      [],
+      4,
+      1,
+      4 * (ENTRY_BYTES + 1),
+    ]);
+    queue.close(new Error('closed'));
     expect([queue.length, queue.bytes]).toEqual([0, 0]);
   });
 });

@@ -1,7 +1,6 @@
-import { expect, it } from 'vitest';
-import type { GwyhEngine } from '../../../../../lib/engine/engine.js';
-import { EnginePump } from '../../../../../lib/runtime/messaging/pump/engine-pump.js';
+import { expect, it, vi } from 'vitest';
 import { MAX_STALL_ANNOUNCEMENTS, mayAnnounceAfterStall } from '../../../../../lib/runtime/messaging/pump/stall.js';
+import { PumpLab } from './lab.js';
 
 const askedAt = (network: object, times: readonly number[]) => times.map(now => mayAnnounceAfterStall(network, now));
 
@@ -21,26 +20,13 @@ it('the limit applies per stall and per process', () => {
   expect(mayAnnounceAfterStall(network, 60_000)).toBe(true);
 });
 
-it('engines with late timers learn whether they may announce', () => {
-  const timers: (() => void)[] = [];
-  const network = {
-    now: () => 2_000,
-    schedule: (_at: number, callback: () => void) => {
-      timers.push(callback);
-      return () => undefined;
-    },
-    endOfTurn: () => undefined,
-  };
-  const answers: boolean[] = [];
-  const engine = {
-    deadline: () => 2_000,
-    nextTransmit: () => undefined,
-    nextEvent: () => undefined,
-    timeout: (_now: number, _lateMs: number, mayAnnounce: () => boolean) => void answers.push(mayAnnounce()),
-  } as unknown as GwyhEngine;
-  const socket = { send: () => undefined, queuedBytes: 0 };
-  for (let i = 0; i < 2 * MAX_STALL_ANNOUNCEMENTS; i++)
-    new EnginePump(engine, network, socket, () => undefined).drain();
-  for (const fire of timers.splice(0)) fire();
-  expect(answers).toEqual(Array.from({ length: 2 * MAX_STALL_ANNOUNCEMENTS }, (_, i) => i < MAX_STALL_ANNOUNCEMENTS));
+it('an engine with a late timer learns whether its process may still announce', () => {
+  const lab = new PumpLab();
+  const timeout = vi.spyOn(lab.engine, 'timeout');
+  lab.setDeadline(10);
+  lab.pump.drain();
+  lab.pass(10);
+  const [[, , mayAnnounce]] = timeout.mock.calls;
+  askedAt(lab.network, Array(MAX_STALL_ANNOUNCEMENTS - 1).fill(10));
+  expect([mayAnnounce(), mayAnnounce()]).toEqual([true, false]);
 });
