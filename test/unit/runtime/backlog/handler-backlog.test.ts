@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { BroadcastEvent } from '../../../../lib/engine/index.js';
 import { ENTRY_BYTES } from '../../../../lib/runtime/backlog/handler-backlog.js';
 import { ListenerBacklogs } from '../../../../lib/runtime/backlog/listener-backlogs.js';
-import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
+import { NodeCluster } from '../../../support/nodes/node-cluster.js';
 import { BacklogLab, from, times } from './lab.js';
 
 /** With its entry, an event takes 1,000 bytes. */
@@ -279,8 +280,11 @@ describe('a listener', () => {
   });
 
   beforeEach(() => {
-    listeners = new NodeListeners(lab.logger);
-    const channels = { sendsAhead: lane => lane !== 'chat', deliverAhead: lane => steps.push(`ahead ${lane}`) };
+    const { parts } = new NodeCluster().create();
+    const { channels } = parts;
+    ({ listeners } = parts);
+    parts.preambles.open('cache', undefined);
+    listeners.channel('cache').add(() => steps.push('ahead cache'));
     const { scheduler, backlogs, logger } = lab;
     receiver = new ListenerBacklogs({ scheduler, backlogs, listeners, channels, logger });
     listeners.broadcastEvent.add(({ payload }) => steps.push(`server ${payload}`));
@@ -291,7 +295,7 @@ describe('a listener', () => {
     receiver.deliver('chat', eventOf('x'));
     lab.block();
     receiver.deliver('chat', eventOf('y'));
-    receiver.deliver('cache', eventOf('z'));
+    receiver.deliver('cache', new BroadcastEvent({ id: 'a' }, 1, 1, 'a', Uint8Array.of(1), 0, 1));
     expect(steps.splice(0)).toEqual(['x', 'released x', 'released y', 'ahead cache']);
     expect(lab.backlogs.loadOf('a', 'chat')).toMatchObject({ waiting: 1 });
     lab.turn();

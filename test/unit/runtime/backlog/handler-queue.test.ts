@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { DEFAULT_CONCURRENCY, HandlerQueue } from '../../../../lib/runtime/backlog/handler-queue.js';
 import { InFlight } from '../../../../lib/runtime/backlog/in-flight.js';
 import { LoopQueue } from '../../../../lib/runtime/backlog/loop-queue.js';
-import { times } from './lab.js';
+import { BacklogLab, times } from './lab.js';
 
 function push(queue, since = 0, fields = {}) {
   const event = { origin: { id: 'a' }, bytes: 100, since, run() {}, ...fields };
@@ -124,11 +124,14 @@ describe('a handler queue', () => {
   });
 
   it('asks for a turn instead of starting a handler while handlers yield', () => {
-    const waiting = [];
-    const { queue, started } = create(1, { running: 1, scheduler: { isOpen: false, wait: q => waiting.push(q) } });
+    const lab = new BacklogLab();
+    const { queue, started } = create(1, { running: 1, scheduler: lab.scheduler });
     push(queue);
+    lab.block();
     queue.end();
-    expect([started, waiting]).toEqual([[], [queue]]);
+    expect(started).toEqual([]);
+    lab.turn();
+    expect(started).toHaveLength(1);
   });
 
   it('is stuck a second after its first event or its last progress, and always without slots', () => {

@@ -1,21 +1,26 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { mergeMissed, MissedNotifier } from '../../../../lib/runtime/listeners/missed-notifier.js';
 import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
-import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
+import { BacklogLab } from '../backlog/lab.js';
 
 const [A, B] = [{ id: 'a' }, { id: 'b' }];
 
-let clock, listeners, notifier, heard, lines, waiting;
+let clock, listeners, notifier, heard, lines, lab;
 
 beforeEach(() => {
-  [clock, heard, lines, waiting] = [new VirtualNetwork(), [], [], []];
+  lab = new BacklogLab();
+  [clock, heard, lines] = [lab.network, [], []];
   const logger = { warn: (_code, line) => lines.push(line) };
   listeners = new NodeListeners(logger);
   listeners.missed.add(info => heard.push(info));
-  notifier = new MissedNotifier(clock, logger, listeners, {
-    afterWaiting: (callback, lane) => waiting.push({ callback, lane }),
-  });
+  notifier = new MissedNotifier(clock, logger, listeners, lab.scheduler);
 });
+
+/** Makes an event of the lane wait until `lab.turn()`. */
+function holdEvent(lane = '') {
+  lab.block();
+  lab.scheduler.waitInOrder('a', { start() {} }, lane);
+}
 
 function raise(info, channel) {
   notifier.add(info, channel);
@@ -48,20 +53,24 @@ describe('a notification', () => {
   });
 
   it('of a gap is repeated after the events from before it, without a log line', () => {
+    holdEvent();
     notifier.add({ reason: 'lost' });
     raise({ reason: 'delayed' });
-    expect(waiting.map(({ lane }) => lane)).toEqual(['']);
-    waiting.pop().callback();
+    lab.turn();
     notifier.reportPending();
-    expect([heard.length, lines.length, waiting]).toEqual([2, 1, []]);
+    expect([heard.length, lines.length]).toEqual([2, 1]);
   });
 
   it('is not repeated for a delay, or if another is pending', () => {
+    holdEvent();
     raise({ reason: 'delayed' });
-    expect(waiting).toEqual([]);
+    lab.turn();
+    notifier.raise();
+    expect(heard).toHaveLength(1);
+    holdEvent();
     raise({ reason: 'lost', count: 5 });
     notifier.add({ reason: 'lost', count: 1 });
-    waiting.pop().callback();
+    lab.turn();
     notifier.raise();
     expect(heard.at(-1).count).toBe(1);
   });
@@ -72,11 +81,12 @@ describe('a notification', () => {
     ['cache', 0],
   ])('of a loss in %s reaches the follower of chat %i times, and as often at the gap', (channel, count) => {
     raise({ reason: 'delayed' }, 'chat');
+    holdEvent('chat');
     let calls = 0;
     notifier.follow('chat', () => calls++);
     raise({ reason: 'delayed' }, channel);
     expect(calls).toBe(count);
-    for (const { lane, callback } of waiting) if (lane === 'chat') callback();
+    lab.turn();
     expect(calls).toBe(2 * count);
   });
 

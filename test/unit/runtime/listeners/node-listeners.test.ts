@@ -1,11 +1,8 @@
 import { runInNewContext } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
-import { Log } from '../../../../lib/shared/log.js';
-import { ListenerBacklogs } from '../../../../lib/runtime/backlog/listener-backlogs.js';
-import { HandlerScheduler } from '../../../../lib/runtime/scheduling/handler-scheduler.js';
 import type { BroadcastMeta, LostMessage, MemberInfo } from '../../../../lib/runtime/index.js';
-import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
+import { NodeCluster } from '../../../support/nodes/node-cluster.js';
 
 const ORIGIN = { id: 'a', zone: 'z' };
 const MEMBER: MemberInfo = {
@@ -27,16 +24,12 @@ const LOST: LostMessage = {
   reason: 'stalled',
 };
 
-let listeners: NodeListeners;
-let errors: string[];
-let heard: string[];
+let listeners, listenerBacklogs, errors, heard;
 
 beforeEach(() => {
-  errors = [];
-  heard = [];
-  listeners = new NodeListeners(
-    new Log({ warn() {}, error: line => void errors.push(line.replace(/ \[GWYH_\w+\]$/, '')) }, []),
-  );
+  [errors, heard] = [[], []];
+  const logger = { log() {}, warn() {}, error: line => void errors.push(line.replace(/ \[GWYH_\w+\]$/, '')) };
+  ({ listeners, listenerBacklogs } = new NodeCluster().create({ logger }).parts);
 });
 
 const fail = () => {
@@ -45,10 +38,7 @@ const fail = () => {
 
 const broadcast = () => new BroadcastEvent(ORIGIN, 7, 2, 'b', Uint8Array.of(1, 2, 3, 4), 1, 3);
 
-function deliver(event) {
-  const scheduler = new HandlerScheduler({ now: () => 0 });
-  new ListenerBacklogs({ listeners, scheduler }).deliver('', event);
-}
+const deliver = event => listenerBacklogs.deliver('', event);
 
 const hear = (what: string) => () => void heard.push(what);
 

@@ -1,19 +1,20 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { BroadcastEvent } from '../../../../lib/engine/index.js';
 import { GwyhMessageTooLargeError } from '../../../../lib/shared/errors.js';
-import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
 import { JoinState } from '../../../../lib/runtime/members/join-state.js';
 import { addTrailer, decodePreamble, MAX_TRAILER_BYTES } from '../../../../lib/runtime/preambles/preamble-codec.js';
 import { Preambles } from '../../../../lib/runtime/preambles/preambles.js';
-import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
+import { NodeCluster } from '../../../support/nodes/node-cluster.js';
 
 const origin = { id: 'ab'.repeat(16), zone: 'eu' };
 const neededRepeat = (_, member) => (member === 'old' ? 'all' : 'none');
 let clock, listeners, missed, joinState, preambles, got, isJoined;
 
 beforeEach(() => {
-  [clock, listeners, got, isJoined] = [new VirtualNetwork(), new NodeListeners(console), [], false];
-  missed = { add: vi.fn<() => void>(), raise: vi.fn<() => void>(), affects: () => true };
+  const cluster = new NodeCluster();
+  [clock, got, isJoined] = [cluster.network, [], false];
+  ({ listeners, missed } = cluster.create().parts);
+  for (const method of ['add', 'raise']) vi.spyOn(missed, method);
   const host = { isReady: () => isJoined, findInstance: () => (isJoined ? origin.id : undefined) };
   joinState = new JoinState(host, listeners.createList());
   preambles = new Preambles({ network: clock, maxMessageBytes: 100 }, listeners, missed, joinState, neededRepeat);
@@ -35,6 +36,12 @@ const original = (number, ageMs = 0) => receive(addTrailer(Uint8Array.of(number)
 function preamble(number, { repeats = 0, ageMs = 0, channelId = 'news' } = {}) {
   const payloads = Array.from({ length: repeats }, (_, i) => Uint8Array.of(number + 1 + i));
   preambles.receive({ channelId, previous: { number, ageMs }, payloads }, { origin, hops: 1, receivedFrom: origin.id });
+}
+
+function raiseMissed(channel) {
+  missed.add({ reason: 'lost' }, channel);
+  missed.raise();
+  missed.add.mockClear();
 }
 
 const missedCounts = () => missed.add.mock.calls.map(([{ count }]) => count);
@@ -77,7 +84,7 @@ describe('a listener', () => {
 
   it.each([
     ['it has reported overtaken ones', () => preamble(1), [1]],
-    ['the node has raised missed', () => listeners.missed.emit({}), []],
+    ['the node has raised missed', () => raiseMissed('news'), []],
     ['the node has joined', join, []],
   ])('does not miss the messages from before %s', (_, act, counts) => {
     act();
@@ -96,10 +103,9 @@ describe('a listener', () => {
   });
 
   it.each([
-    ['a loss in another lane', () => listeners.missed.emit({})],
+    ['a loss in another lane', () => raiseMissed('other')],
     ['a later loss of all links', () => joinState.readinessChanged(false)],
   ])('still misses the messages from before %s', (_, act) => {
-    missed.affects = () => false;
     join();
     clock.advance(100);
     act();

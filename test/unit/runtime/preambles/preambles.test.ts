@@ -1,9 +1,8 @@
 import { expect, it } from 'vitest';
 import { Notices } from '../../../../lib/runtime/delivery/messages/notices.js';
-import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
-import { Preambles } from '../../../../lib/runtime/preambles/preambles.js';
 import { Kind } from '../../../../lib/runtime/messaging/messages.js';
 import { BroadcastQueue } from '../../../../lib/runtime/messaging/pump/broadcast-queue.js';
+import { NodeCluster } from '../../../support/nodes/node-cluster.js';
 
 const ID = 'ab'.repeat(16);
 const CHANNEL_ID = '\0news';
@@ -18,8 +17,7 @@ it.each([0, 12, 14, 15, 20])('behind %i queued notices, an event in a notice fol
   };
   const queue = new BroadcastQueue(send, 16_384, () => {});
   const notices = new Notices(ID, queue, Infinity, () => {});
-  const settings = { network: { now: () => 0 }, maxMessageBytes: 1_024 };
-  const preambles = new Preambles(settings, new NodeListeners(console), {}, { onChange() {} });
+  const { preambles } = new NodeCluster().create().parts;
   preambles.open(CHANNEL_ID, undefined);
   const emit = () => {
     notices.sendPreambles(preambles);
@@ -41,8 +39,7 @@ it.each([
   [[false, true], 1],
   [[true, false, true], 1],
 ])('after messages of which %j were gossiped, a gossiped event needs %i preambles', (wereGossiped, expected) => {
-  const settings = { network: { now: () => 0 }, maxMessageBytes: 1_024 };
-  const preambles = new Preambles(settings, new NodeListeners(console), {}, { onChange() {} });
+  const { preambles } = new NodeCluster().create().parts;
   preambles.open(CHANNEL_ID, undefined);
   for (const isGossiped of wereGossiped) {
     preambles.numberMessage(CHANNEL_ID, new Uint8Array(1));

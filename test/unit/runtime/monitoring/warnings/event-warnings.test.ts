@@ -3,6 +3,7 @@ import { Log } from '../../../../../lib/shared/log.js';
 import { Meters } from '../../../../../lib/runtime/monitoring/statistics/meters.js';
 import { BackpressureWarnings } from '../../../../../lib/runtime/monitoring/warnings/backpressure-warnings.js';
 import { LeftBehindWarnings } from '../../../../../lib/runtime/monitoring/warnings/left-behind-warnings.js';
+import { MemberLabels } from '../../../../../lib/runtime/monitoring/warnings/member-labels.js';
 import { UndeliveredWarnings } from '../../../../../lib/runtime/monitoring/warnings/undelivered-warnings.js';
 import { UnhandledEvents } from '../../../../../lib/runtime/monitoring/warnings/unhandled-events.js';
 import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
@@ -153,11 +154,8 @@ describe('events that no peer confirms', () => {
 function createLeftBehind() {
   const lab = setUp();
   const fetched = [];
-  const labels = {
-    nameOf: id => id,
-    fetchName: id => fetched.push(id),
-    warn: (code, line) => lab.log.warn(code, line),
-  };
+  const source = { nameOf() {}, addressOf() {}, fetchName: id => void fetched.push(id) };
+  const labels = new MemberLabels({ logger: lab.log, network: lab.clock }, source);
   return { ...lab, fetched, warnings: new LeftBehindWarnings(lab.clock, labels) };
 }
 
@@ -170,12 +168,23 @@ describe('listeners that were left behind', () => {
     for (const id of ids) warnings.listenerStopped(id, id === 'a' ? 1 : 2);
     clock.advance(250);
     const named = ['a', 'b', 'c'].map(
-      id => `${id} stopped listening with ${id === 'a' ? '1 event' : '2 events'} outstanding`,
+      id => `member ${id} stopped listening with ${id === 'a' ? '1 event' : '2 events'} outstanding`,
     );
     expect([fetched, lines]).toEqual([
       [...'abc'],
       [expect.stringContaining(`${named.join('; ')}${more}. Those events`)],
     ]);
+  });
+
+  it('get one summary per interval', () => {
+    const { lines, clock, warnings } = createLeftBehind();
+    for (const id of 'abcdea') warnings.listenerLeftBehind(id, 'slow');
+    clock.advance(1_000);
+    warnings.listenerLeftBehind('f', 'silent');
+    clock.advance(20_000);
+    expect(lines).toEqual([expect.stringMatching(/^member a is too slow.*member c.*and 2 more/)]);
+    warnings.reportPending();
+    expect(lines[1]).toMatch(/^member f has stopped answering/);
   });
 
   it('are reported at once on both sides when the node closes', () => {
@@ -185,9 +194,9 @@ describe('listeners that were left behind', () => {
     warnings.listenerStopped('c', 1);
     warnings.reportPending();
     const expected = [
-      '^a has stopped answering.*LISTENER_LEFT_BEHIND',
-      '^b has stopped waiting.*LISTENER_LEFT_BEHIND',
-      '^c .*DISCARDED',
+      '^member a has stopped answering.*LISTENER_LEFT_BEHIND',
+      '^member b has stopped waiting.*LISTENER_LEFT_BEHIND',
+      '^member c .*DISCARDED',
     ];
     expect(lines).toEqual(expected.map(each => expect.stringMatching(each)));
   });
