@@ -1,8 +1,4 @@
-/**
- * Shortest delay of the event loop that counts as a stall, ms. Timers of a healthy process are up to 2 ms late, and
- * congestion control reacts to a delay from 6 ms on.
- */
-export const MIN_STALL_MS = 4;
+import { MIN_STALL_MS } from '../../../engine/index.js';
 
 /**
  * A stall makes further ones likely for this long, ms. A shorter time misses stalls of a node that has few timers; a
