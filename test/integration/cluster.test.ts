@@ -2,7 +2,6 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { transpileProgram } from '../support/transpile.js';
-import type { ClusterComparison } from '../programs/cluster/main.js';
 import type { ClusterResult } from '../programs/cluster/kill-and-pause.js';
 
 const NODES = 12;
@@ -12,14 +11,11 @@ const ARGS = ['--nodes', String(NODES), '--heartbeat', '400,5', '--quiet', '0.5'
 /** A short version of `npm run test:system -- cluster`. */
 describe('twelve nodes in three processes', () => {
   let result: ClusterResult;
-  let simulated: ClusterComparison;
 
   beforeAll(async () => {
     // It fails where not all nodes come to see all.
     const { stdout } = await promisify(execFile)(process.execPath, [transpileProgram('cluster'), ...ARGS]);
-    const comparison = JSON.parse(stdout) as ClusterComparison;
-    result = comparison.real[0]!;
-    simulated = comparison;
+    [result] = JSON.parse(stdout);
     // Figures only: on a busy machine a process may stand still for longer than these heartbeats wait.
     const { falseDowns, detectionMs, healMs } = result;
     console.log(`false downs ${falseDowns}, detection ${detectionMs!.p50} ms, healed after a pause in ${healMs} ms`);
@@ -36,17 +32,6 @@ describe('twelve nodes in three processes', () => {
   it('tell of each node of a process that is killed, and not before it can be known', () => {
     expect(result.detectionMs!.p50).toBeGreaterThan(400);
   });
-
-  it.each(['noWaiting', 'oneProcessorEach'] as const)(
-    'are known to be dead in the simulation %s, too, and nobody else is',
-    kind => {
-      const [result] = simulated[kind];
-      expect(result).toMatchObject({ nodes: NODES, falseDowns: 0, pausedTakenForDead: NODES / 3 });
-      // Down within twice the detection time, which is 2 s here, and its beginning: the last word of the dead was a heartbeat ago.
-      expect(result!.detectionMs!.p50).toBeGreaterThan(2_000);
-      expect(result!.detectionMs!.max).toBeLessThan(4_400);
-    },
-  );
 
   it('take those for dead that stand still for longer than they are waited for', () => {
     expect(result.pausedTakenForDead).toBe(NODES / 3);

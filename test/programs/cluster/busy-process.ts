@@ -15,13 +15,12 @@ export class BusyProcess {
   readonly nodes: VirtualNode[] = [];
   /** When everything received so far is handled, monotonic ms. */
   private busyUntil = 0;
-  private standsStillUntil = 0;
   private isInTurn = false;
 
   constructor(
     private readonly network: VirtualNetwork,
     /** Processor time for each datagram received, with all that follows from it, ms. */
-    public datagramMs: number,
+    private readonly datagramMs: number,
     /** The same for each of its bytes: members that are told of, above all. */
     private readonly byteMs = 0,
   ) {}
@@ -33,17 +32,6 @@ export class BusyProcess {
     return this.busyUntil;
   }
 
-  /** It does nothing at all for so long. */
-  standStill(ms: number): void {
-    this.standsStillUntil = this.network.now() + ms;
-    this.busyUntil = Math.max(this.busyUntil, this.network.now()) + ms;
-    this.work();
-  }
-
-  kill(): void {
-    for (const node of this.nodes) node.kill();
-  }
-
   private work(): void {
     if (!this.isInTurn && this.busyUntil > this.network.now()) this.beginTurn();
   }
@@ -53,7 +41,7 @@ export class BusyProcess {
     this.isInTurn = true;
     for (const node of this.running()) node.pause();
     const longest = MAX_READ_IN_A_TURN * this.nodes.length * this.datagramMs;
-    const until = this.standsStillUntil > now ? this.standsStillUntil : Math.min(this.busyUntil, now + longest);
+    const until = Math.min(this.busyUntil, now + longest);
     this.network.schedule(until + BETWEEN_MS, () => this.endTurn());
   }
 

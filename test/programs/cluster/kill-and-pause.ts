@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import type { GwyhNodeOptions } from 'nestjs-gwyh';
 import { type Distribution, distributionOf, round } from '../../support/processes/distribution.js';
-import type { Work } from '../../support/processes/fleet.js';
+import type { Fleet } from '../../support/processes/fleet.js';
 import { freePorts } from '../../support/processes/free-ports.js';
 import type { Change } from '../../support/processes/node-host.js';
-import type { ClusterFleet } from './cluster-fleet.js';
 
 export interface ClusterOptions {
   /** Nodes in all, evenly spread over the processes. */
@@ -24,13 +23,9 @@ export interface ClusterResult {
   /** From the start of the first process until all nodes saw all. */
   readonly startMs: number;
   /** Processor time for that, the loading of the programs included. */
-  readonly startCpuMsPerNode: number | undefined;
+  readonly startCpuMsPerNode: number;
   /** Processors that all nodes together kept busy afterwards, while nothing happened. */
-  readonly idleCpuShare: number | undefined;
-  /** Processor time of the others from the kill until it was known everywhere, for each datagram that they received then. */
-  readonly datagramMs: number | undefined;
-  /** The same of all, from the moment the process that stood still went on until all nodes saw all. */
-  readonly healDatagramMs: number | undefined;
+  readonly idleCpuShare: number;
   /** Nodes of a killed process: from its end until every node of the others had told of it. Over the killed nodes. */
   readonly detectionMs: Distribution | undefined;
   /** The same from the side of the others: until one of them had told of one of the killed. Over all such pairs. */
@@ -59,7 +54,7 @@ const GRACE_MS = 300;
 
 /** Kills one of three processes and starts it again, then lets another one stand still for a while. */
 export async function killAndPause(
-  fleet: ClusterFleet,
+  fleet: Fleet,
   options: ClusterOptions,
   tell: (text: string) => void,
 ): Promise<ClusterResult> {
@@ -72,19 +67,17 @@ export async function killAndPause(
     await Promise.all(plan.map((each, place) => fleet.start(place, each)));
     await fleet.allSeeAll();
     const startMs = sinceLastChange(fleet, beganMs);
-    const atStart = await fleet.work();
+    const startCpuMs = await fleet.cpuMs();
     const quietFromMs = fleet.now();
     await fleet.pass(quietMs);
-    const afterQuiet = await fleet.work();
+    const quietCpuMs = (await fleet.cpuMs()) - startCpuMs;
     const quietForMs = fleet.now() - quietFromMs;
 
     tell('one process is killed');
     const [dead, survivors] = [fleet.ids([KILLED]), fleet.ids([STEADY, PAUSED])];
-    const beforeKill = await fleet.work([STEADY, PAUSED]);
     const killedMs = fleet.now();
     await fleet.kill(KILLED);
     await fleet.until('the killed are gone', () => fleet.views.areWithout(survivors, dead));
-    const afterDetection = await fleet.work([STEADY, PAUSED]);
     const downs = fleet.views.firstDowns(survivors, dead, killedMs);
 
     tell('it is started again');
@@ -96,14 +89,11 @@ export async function killAndPause(
 
     tell(`another one stands still for ${pauseMs / 1_000} s`);
     const paused = fleet.ids([PAUSED]);
-    const ofPaused = await fleet.work([PAUSED]);
     const pausedMs = fleet.now();
     await fleet.standStill(PAUSED, pauseMs);
     tell('it goes on');
     const resumedMs = fleet.now();
-    const ofOthers = await fleet.work([STEADY, KILLED]);
     await fleet.allSeeAll();
-    const afterHealing = await fleet.work();
     // Whoever hears late may still change its mind.
     await fleet.pass(quietMs);
     await fleet.allSeeAll();
@@ -121,10 +111,8 @@ export async function killAndPause(
       nodes: PROCESSES * perProcess,
       processes: PROCESSES,
       startMs,
-      startCpuMsPerNode: atStart === undefined ? undefined : round(atStart.cpuMs / (PROCESSES * perProcess)),
-      idleCpuShare: afterQuiet === undefined ? undefined : round((afterQuiet.cpuMs - atStart!.cpuMs) / quietForMs),
-      datagramMs: datagramMs([beforeKill], afterDetection),
-      healDatagramMs: datagramMs([ofPaused, ofOthers], afterHealing),
+      startCpuMsPerNode: round(startCpuMs / (PROCESSES * perProcess)),
+      idleCpuShare: round(quietCpuMs / quietForMs),
       detectionMs: distributionOf(latestOfEach(downs).map(atMs => atMs - killedMs)),
       heardMs: distributionOf(downs.map(({ atMs }) => atMs - killedMs)),
       restartMs,
@@ -151,16 +139,6 @@ async function planOf(perProcess: number, heartbeat: ClusterOptions['heartbeat']
   );
 }
 
-/** Processor time for each datagram received, ms; undefined where nothing takes any time. */
-function datagramMs(before: readonly (Work | undefined)[], after: Work | undefined): number | undefined {
-  if (after === undefined) return undefined;
-  const [cpuMs, datagrams] = before.reduce(
-    ([ms, count], each) => [ms - each!.cpuMs, count - each!.datagramsReceived],
-    [after.cpuMs, after.datagramsReceived],
-  );
-  return cpuMs / datagrams;
-}
-
 /** Of each member, when the last of the observers told of it; monotonic ms. */
 function latestOfEach(changes: readonly Change[]): number[] {
   const latest = new Map<string, number>();
@@ -168,12 +146,12 @@ function latestOfEach(changes: readonly Change[]): number[] {
   return [...latest.values()];
 }
 
-function sinceLastChange(fleet: ClusterFleet, fromMs: number): number {
+function sinceLastChange(fleet: Fleet, fromMs: number): number {
   return Math.round((fleet.views.lastChange(fromMs) ?? fromMs) - fromMs);
 }
 
 /** A broadcast from one node of each process: every node receives it, once. Returns how long that took, ms. */
-async function reach(fleet: ClusterFleet): Promise<number> {
+async function reach(fleet: Fleet): Promise<number> {
   const places = [STEADY, PAUSED, KILLED];
   const beganMs = fleet.now();
   for (const place of places) await fleet.broadcast(place, `from process ${place}`);

@@ -3,13 +3,10 @@ import { parseArgs } from 'node:util';
 import { type Distribution, median } from '../../support/processes/distribution.js';
 import { Fleet } from '../../support/processes/fleet.js';
 import { runProgram, UsageError } from '../../support/processes/program.js';
-import type { ClusterFleet } from './cluster-fleet.js';
 import { type ClusterOptions, type ClusterResult, killAndPause } from './kill-and-pause.js';
-import { SimulatedFleet } from './simulated-fleet.js';
 
 const HELP = `Runs hundreds of real nodes in three processes on loopback. One process is killed and restarted at the
-same addresses; another is paused (SIGSTOP) and resumed. Reports detection and convergence times beside two
-simulations: one with a CPU per process and the measured cost per datagram, and one without processing delay.
+same addresses; another is paused (SIGSTOP) and resumed. Reports detection and convergence times.
 
   npm run test:system -- cluster
   npm run --silent test:system -- cluster --nodes 30 --pause 5 --json
@@ -19,9 +16,8 @@ Options:
   --pause <s>                  duration of the pause (20)
   --quiet <s>                  idle time between steps (10)
   --heartbeat <ms>,<missed>    the option "heartbeat" of the nodes (their default)
-  --runs <n>                   runs of each kind; the table shows the median, with min and max in brackets (1)
-  --seed <n>                   random seed of the first simulation, incremented per run (1)
-  --json                       one JSON object on stdout in place of a table; progress is on stderr
+  --runs <n>                   runs; the table shows the median, with min and max in brackets (1)
+  --json                       a JSON array of the runs on stdout in place of a table; progress is on stderr
   --help
 
 Exits with 1 if membership does not converge after a step, or a broadcast does not reach every node exactly once.
@@ -39,7 +35,6 @@ async function main(): Promise<number> {
       quiet: { type: 'string', default: '10' },
       heartbeat: { type: 'string' },
       runs: { type: 'string', default: '1' },
-      seed: { type: 'string', default: '1' },
       json: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
@@ -55,64 +50,28 @@ async function main(): Promise<number> {
     quietMs: 1_000 * Number(values.quiet),
     heartbeat: values.heartbeat === undefined ? undefined : { intervalMs: intervalMs!, missed: missed! },
   };
-  const [firstSeed, runs] = [Number(values.seed), Number(values.runs)];
+  const runs = Number(values.runs);
   if (!(options.nodes >= 6 && options.pauseMs >= 0 && options.quietMs >= 0)) {
     throw new UsageError('--nodes is a number from 6 on, --pause and --quiet are seconds.');
   }
-  if (!Number.isInteger(firstSeed)) throw new UsageError('--seed is a whole number.');
   if (!(Number.isInteger(runs) && runs >= 1)) throw new UsageError('--runs is a whole number from 1 on.');
-  const comparison = await compare(options, runs, firstSeed);
-  process.stdout.write(values.json ? `${JSON.stringify(comparison)}\n` : table(comparison));
+  const results: ClusterResult[] = [];
+  for (let run = 1; run <= runs; run++) {
+    tell(`run ${run} of ${runs}`);
+    results.push(await killAndPause(new Fleet(HANG_MS), options, tell));
+  }
+  process.stdout.write(values.json ? `${JSON.stringify(results)}\n` : table(results));
   return 0;
-}
-
-/** The same script on real processes and on simulated ones: a result for each run. */
-export interface ClusterComparison {
-  readonly real: readonly ClusterResult[];
-  /** Each process with one processor, which takes for a datagram what those of the first real run took. */
-  readonly oneProcessorEach: readonly ClusterResult[];
-  /** With as many processors as they want. */
-  readonly noWaiting: readonly ClusterResult[];
-}
-
-async function compare(options: ClusterOptions, runs: number, firstSeed: number): Promise<ClusterComparison> {
-  const repeat = async (name: string, fleetOf: (seed: number) => ClusterFleet) => {
-    const results = [];
-    for (let i = 0; i < runs; i++) {
-      tell(`${name}, run ${i + 1} of ${runs}`);
-      results.push(await killAndPause(fleetOf(firstSeed + i), options, tell));
-    }
-    return results;
-  };
-  const real = await repeat('real', () => new Fleet(HANG_MS));
-  const { datagramMs, healDatagramMs } = real[0]!;
-  const time = { datagramMs: datagramMs!, healDatagramMs: healDatagramMs! };
-  const none = { datagramMs: 0, healDatagramMs: 0 };
-  return {
-    real,
-    oneProcessorEach: await repeat('one processor each', seed => new SimulatedFleet(HANG_MS, seed, time)),
-    noWaiting: await repeat('no waiting', seed => new SimulatedFleet(HANG_MS, seed, none)),
-  };
 }
 
 function tell(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
-function table({ real, oneProcessorEach, noWaiting }: ClusterComparison): string {
-  const figures = [real, oneProcessorEach, noWaiting].map(results => results.map(figuresOf));
-  const rows = [
-    ['', 'real', 'simulated, one processor each', 'simulated, no waiting'],
-    ...Object.keys(figures[0]![0]!).map(name => [name, ...figures.map(each => textOf(each.map(one => one[name])))]),
-  ];
-  return rows
-    .map(
-      cells =>
-        `${cells
-          .map((cell, i) => cell.padEnd(i === 0 ? 20 : 32))
-          .join('')
-          .trimEnd()}\n`,
-    )
+function table(results: readonly ClusterResult[]): string {
+  const runs = results.map(figuresOf);
+  return Object.keys(runs[0]!)
+    .map(name => `${name.padEnd(20)}${textOf(runs.map(figures => figures[name]))}\n`)
     .join('');
 }
 

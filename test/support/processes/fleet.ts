@@ -1,13 +1,12 @@
 import type { GwyhNodeOptions } from 'nestjs-gwyh';
 import { monotonicMs, pause } from './clock.js';
-import type { NodeHost, Work } from './node-host.js';
+import { sum } from './distribution.js';
+import type { NodeHost } from './node-host.js';
 import { Views } from './views.js';
 import { Worker } from './worker.js';
 
 const NODE_HOST = new URL('./node-host.js', import.meta.url);
 const LOOK_EVERY_MS = 50;
-
-export type { Work };
 
 interface FleetProcess {
   readonly worker: Worker<NodeHost>;
@@ -52,13 +51,9 @@ export class Fleet {
     return pause(ms);
   }
 
-  /** What some processes, by default all, have done so far. */
-  async work(places: readonly number[] = [...this.processes.keys()]): Promise<Work> {
-    const works = await Promise.all(places.map(place => this.worker(place).ask('work')));
-    return works.reduce((sum, each) => ({
-      cpuMs: sum.cpuMs + each.cpuMs,
-      datagramsReceived: sum.datagramsReceived + each.datagramsReceived,
-    }));
+  /** The CPU time that all processes have used so far. */
+  async cpuMs(): Promise<number> {
+    return sum(await Promise.all(this.processes.map(({ worker }) => worker.ask('cpuMs'))));
   }
 
   worker(place: number): Worker<NodeHost> {

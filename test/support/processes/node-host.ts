@@ -12,14 +12,6 @@ export interface Change {
   readonly member: string;
 }
 
-/** What a process has done so far. */
-export interface Work {
-  /** Processor time, ms. */
-  readonly cpuMs: number;
-  /** By all its nodes. */
-  readonly datagramsReceived: number;
-}
-
 const nodes: GwyhNode[] = [];
 const changes: Change[] = [];
 /** What each node received, long messages as a digest. */
@@ -77,10 +69,9 @@ const commands = {
   /** Where the only node believes another one to be. */
   addressOf: (member: string) => nodes[0]!.members().find(({ id }) => id === member)?.address,
 
-  work(): Work {
+  cpuMs(): number {
     const { user, system } = process.cpuUsage();
-    const received = nodes.map(node => node.metrics().datagramsReceived!);
-    return { cpuMs: (user + system) / 1_000, datagramsReceived: received.reduce((sum, each) => sum + each) };
+    return (user + system) / 1_000;
   },
 
   metrics: () => nodes.map(node => node.metrics()),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { distributionOf, mean, median, shareOf } from '../distribution.js';
+import { distributionOf, mean, median } from '../distribution.js';
 
 it('a distribution has the least value that enough of the samples do not exceed', () => {
   const values = Array.from({ length: 200 }, (_, i) => 200 - i);
@@ -19,8 +19,4 @@ it.each([
 
 it('a mean counts every value', () => {
   expect(mean([9, 1, 6])).toBe(16 / 3);
-});
-
-it('a share is told to a hundredth of a percent, and is 0 of nothing', () => {
-  expect([shareOf(1, 3), shareOf(1, 0)]).toEqual([0.3333, 0]);
 });
