@@ -1,4 +1,6 @@
 import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** Far more than a slow registry or a busy machine needs. */
@@ -16,6 +18,17 @@ export function start(command, parameters, { cwd, env = process.env }) {
   running.add(child);
   child.once('close', () => running.delete(child));
   return child;
+}
+
+/** Creates a temporary folder. When this process exits, or gets a signal, kills its children and removes the folder. */
+export function createWorkspace(name) {
+  const folder = mkdtempSync(join(tmpdir(), `gwyh-${name}-`));
+  process.once('exit', () => {
+    killAll();
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
+  return folder;
 }
 
 export function killAll() {

@@ -2,12 +2,12 @@ import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { OUTSIDE_TESTS, SETUP_CHECKED_MS, warningsIn } from '../../support/logged-warnings.mjs';
+import { freeTcpPort } from '../../support/processes/free-ports.js';
 import { transpile } from '../../support/transpile.js';
 import { checkTutorialRequests, writeTutorialFiles } from '../../support/tutorial.mjs';
 import { GENERATED_FILES } from './generated-files.js';
@@ -75,14 +75,6 @@ async function startInstance(cwd: string, peers: string) {
   await vi.waitFor(() => expect(log).toContain('successfully started'), PATIENTLY);
   await vi.waitFor(() => fetch(`http://127.0.0.1:${port}`), PATIENTLY);
   return { child, port, readLog: () => log, address: /Listening on (\S+): cluster/.exec(log)![1] };
-}
-
-async function freeTcpPort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
 }
 
 async function listMembers(seed: string) {

@@ -38,7 +38,3 @@ export async function withHosts<T>(
 export function hostAt(hosts: SwitchedHosts, index: number): Host {
   return { address: hosts.addressOf(index), prefix: hosts.namespaces.prefixOf(nameOf(index)) };
 }
-
-export function pathText(path: NetworkPath): string {
-  return path === 'veth' ? 'each in its own network namespace, connected by veth links' : 'on loopback';
-}

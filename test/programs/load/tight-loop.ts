@@ -1,5 +1,5 @@
 import { monotonicMs, pause } from '../../support/processes/clock.js';
-import { mean, median } from '../../support/processes/distribution.js';
+import { mean, median, sum } from '../../support/processes/distribution.js';
 import { Worker } from '../../support/processes/worker.js';
 import type { Figure } from './limit.js';
 import type { EmitReport, HandlerReport, NestHost } from './nest-host.js';
@@ -203,10 +203,6 @@ async function until(name: string, hangMs: number, condition: () => Promise<bool
 
 function worst(reports: readonly HandlerReport[], figure: 'lagP99Ms' | 'lagMaxMs'): number {
   return Math.max(...reports.map(report => report[figure]));
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 function megabytes(bytes: number): number {

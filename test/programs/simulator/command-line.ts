@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 import { STRATEGIES, type Strategy } from '../../../lib/engine/context/engine-options.js';
+import { UsageError } from '../../support/processes/program.js';
 import {
   checkMembershipOptions,
   MEMBERSHIP_DEFAULTS,
@@ -19,7 +20,6 @@ import {
   SCENARIOS,
   SIMULATION_DEFAULTS,
   type SimulationOptions,
-  UsageError,
 } from './options.js';
 
 /** What the command line asks for: a scenario about messages, or one about members. */

@@ -1,7 +1,8 @@
 /** Runs one simulation: see `--help`. */
+import { runProgram } from '../../support/processes/program.js';
 import { type CommandLine, HELP, parseCommandLine } from './command-line.js';
 import { runMembership } from './membership/membership-simulation.js';
-import { print, runProgram, teller } from './program.js';
+import { print, teller } from './program.js';
 import { isSound } from './result.js';
 import { runSimulation } from './simulation.js';
 
@@ -31,4 +32,4 @@ function runAboutMembers({ options, isJson }: Extract<CommandLine, { subject: 'm
   return result.failures.length === 0 ? 0 : 1;
 }
 
-runProgram(main);
+await runProgram(main);

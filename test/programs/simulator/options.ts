@@ -1,4 +1,5 @@
 import { ENGINE_DEFAULTS, STRATEGIES, type Strategy } from '../../../lib/engine/context/engine-options.js';
+import { UsageError } from '../../support/processes/program.js';
 import { REGIONS } from './regions.js';
 
 /** Scenarios that are about messages. Those about members are in `membership/`. */
@@ -70,9 +71,6 @@ export const SIMULATION_DEFAULTS: SimulationOptions = {
   origins: 100,
   killShare: 0.5,
 };
-
-/** An option of the command line that cannot be used. */
-export class UsageError extends Error {}
 
 /** Throws a UsageError that names the option and what it takes. */
 export function checkOptions(options: SimulationOptions): void {

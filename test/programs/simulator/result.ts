@@ -1,5 +1,5 @@
 import type { Percentiles } from './percentiles.js';
-import type { SimulationOptions } from './options.js';
+import type { ClusterOptions, SimulationOptions } from './options.js';
 
 /** A broadcast after the death of many. */
 export interface KillBroadcast {
@@ -20,19 +20,17 @@ export interface KillReport {
   readonly broadcasts: readonly KillBroadcast[];
 }
 
+/** The options that a run's result repeats. */
+export function settingsOf({ nodes, zones, loss, seed, strategy, subscriptions, ...options }: ClusterOptions) {
+  const start = options.coldStart ? 'cold' : 'warm';
+  const settleSeconds = options.settleMs / 1_000;
+  return { nodes, zones, loss, seed, strategy, subscriptions, start, cipher: options.cipher, settleSeconds };
+}
+
 /** All figures of a run. Those per message are of the messages that count, without warm-up and cool-down. */
-export interface SimulationResult {
+export interface SimulationResult extends ReturnType<typeof settingsOf> {
   readonly scenario: SimulationOptions['scenario'];
-  readonly nodes: number;
-  readonly zones: number;
-  readonly loss: number;
-  readonly seed: number;
-  readonly strategy: SimulationOptions['strategy'];
-  readonly subscriptions: number;
-  readonly start: 'warm' | 'cold';
-  readonly cipher: SimulationOptions['cipher'];
   readonly uplinkMbits: number;
-  readonly settleSeconds: number;
   readonly messages: number;
   readonly warmUpMessages: number;
   readonly payloadBytes: number;

@@ -3,7 +3,7 @@ import type { DirectDelivery } from './direct-delivery.js';
 import type { Missing } from './ground-truth.js';
 import type { SimulationOptions } from './options.js';
 import { type Percentiles, percentilesOf, rounded, roundedPercentiles } from './percentiles.js';
-import type { KillReport, SimulationResult } from './result.js';
+import { type KillReport, settingsOf, type SimulationResult } from './result.js';
 import type { Plan } from './scenarios.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { Traffic } from './traffic.js';
@@ -39,16 +39,8 @@ export function summarise(run: FinishedRun): SimulationResult {
   const isLarge = options.scenario === 'large';
   return {
     scenario: options.scenario,
-    nodes: options.nodes,
-    zones: options.zones,
-    loss: options.loss,
-    seed: options.seed,
-    strategy: options.strategy,
-    subscriptions: options.subscriptions,
-    start: options.coldStart ? 'cold' : 'warm',
-    cipher: options.cipher,
+    ...settingsOf(options),
     uplinkMbits: options.uplinkMbits,
-    settleSeconds: options.settleMs / 1_000,
     messages: measured.length,
     warmUpMessages: warmUp.length,
     payloadBytes,

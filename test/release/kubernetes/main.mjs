@@ -1,11 +1,10 @@
 // Builds the application, and runs checks.mjs in namespaces that have no route out.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { killAll, start } from '../../support/package-commands.mjs';
+import { createWorkspace, start } from '../../support/package-commands.mjs';
 import { buildImage } from './image.mjs';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -16,12 +15,7 @@ const CONTROLS = { preStop: /^ *preStop:\n.*\n/gm, requireJoin: /requireJoin: tr
 const { without } = parseArgs({ options: { without: { type: 'string' } } }).values;
 assert.ok(without === undefined || without in CONTROLS, '--without takes preStop or requireJoin.');
 
-const temporary = mkdtempSync(join(tmpdir(), 'gwyh-kubernetes-'));
-process.once('exit', () => {
-  killAll();
-  rmSync(temporary, { recursive: true, force: true, maxRetries: 5 });
-});
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
+const temporary = createWorkspace('kubernetes');
 
 rmSync(LOGS, { recursive: true, force: true });
 mkdirSync(LOGS, { recursive: true });

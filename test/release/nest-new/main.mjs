@@ -1,18 +1,12 @@
 // Runs the tutorial and the cache guide in the project that `nest new` makes by default. See docs/contributing.md.
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceInFile, TUTORIAL, writeTutorialFiles } from '../../support/tutorial.mjs';
 import { startPostgres } from '../../system/orm/postgres.mjs';
-import { install, killAll, npx, pack, run, start } from '../../support/package-commands.mjs';
+import { createWorkspace, install, npx, pack, run, start } from '../../support/package-commands.mjs';
 
-const temporary = mkdtempSync(join(tmpdir(), 'gwyh-nest-new-'));
-process.once('exit', () => {
-  killAll();
-  rmSync(temporary, { recursive: true, force: true });
-});
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
+const temporary = createWorkspace('nest-new');
 
 const project = join(temporary, 'shop');
 const source = join(project, 'src');

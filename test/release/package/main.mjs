@@ -3,14 +3,13 @@
 // With --lint, only inspects the tarball.
 //
 //   npm run test:system -- package [--lint | --matrix]
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { checkEntryPoints, createApplication } from './application.mjs';
 import { checkBundles } from './bundles.mjs';
-import { install, installWithPnpm, killAll, npx, run } from '../../support/package-commands.mjs';
+import { createWorkspace, install, installWithPnpm, npx, run } from '../../support/package-commands.mjs';
 import { checkGossip } from './gossip-check.mjs';
 import { checkAdapters, checkKeyv6, checkPeers, selectPeers, specifiers } from './peers.mjs';
 import { checkJest, createStockApplication } from './stock-application.mjs';
@@ -48,12 +47,7 @@ const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@7', 'keyv@6']
 const installWithout = directory => install(directory, ['--omit=optional', '--ignore-scripts']);
 const DEFAULT_SOCKET = process.platform === 'linux' ? /offloaded socket/ : /plain socket/;
 
-const temporary = mkdtempSync(join(tmpdir(), 'gwyh-package-'));
-process.once('exit', () => {
-  killAll();
-  rmSync(temporary, { recursive: true, force: true });
-});
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
+const temporary = createWorkspace('package');
 
 try {
   const tarball = await pack();

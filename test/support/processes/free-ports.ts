@@ -1,4 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 
 /** Below those that systems give to sockets that name none: nobody else is given one of them in the meantime. */
 const FIRST = 10_000;
@@ -19,6 +21,15 @@ export async function freePorts(count: number): Promise<number[]> {
   } finally {
     await Promise.all(sockets.map(socket => new Promise<void>(resolve => socket.close(() => resolve()))));
   }
+}
+
+/** A TCP port of the loopback address that was free a moment ago. */
+export async function freeTcpPort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
 }
 
 function bound(port: number): Promise<Socket | undefined> {

@@ -2,7 +2,7 @@
 export class UsageError extends Error {}
 
 /** Runs a program to the exit code that it returns: 2 when its command line cannot be used, 1 when it fails. */
-export async function runProgram(main: () => Promise<number>): Promise<void> {
+export async function runProgram(main: () => number | Promise<number>): Promise<void> {
   try {
     process.exitCode = await main();
   } catch (error) {

@@ -1,12 +1,11 @@
 // Runs a Nest application with the packed package, a real ORM and its database. See docs/contributing.md.
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { warningsIn } from '../../support/logged-warnings.mjs';
-import { killAll, pack } from '../../support/package-commands.mjs';
+import { createWorkspace, pack } from '../../support/package-commands.mjs';
 import { installProject } from './installation.mjs';
 import { startInstances } from './instances.mjs';
 import { startMongoDb } from './mongodb.mjs';
@@ -26,12 +25,7 @@ if (!names.every(name => Object.hasOwn(PROJECTS, name))) {
   process.exit(2);
 }
 
-const temporary = mkdtempSync(join(tmpdir(), 'gwyh-orm-'));
-process.once('exit', () => {
-  killAll();
-  rmSync(temporary, { recursive: true, force: true });
-});
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
+const temporary = createWorkspace('orm');
 
 let failures = 0;
 const [tarball, postgres] = await Promise.all([

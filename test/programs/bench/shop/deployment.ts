@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { freeTcpPort } from '../../../support/processes/free-ports.js';
 import { cpuSeconds, until, Worker } from '../processes.js';
-import { type Broker, freePort, startBroker } from '../transports/broker.js';
+import { type Broker, startBroker } from '../transports/broker.js';
 import type { ReplicaSetup } from './catalogs.js';
 import { createDatabase, postgresPids } from './database.js';
 import type { ReplicaStatus } from './replica.js';
@@ -30,7 +31,7 @@ export class Deployment {
       this.redis = await startBroker('redis');
       this.pids.push(this.redis.pid);
     }
-    const common = { contender, database, port: this.redis?.port ?? (await freePort()) };
+    const common = { contender, database, port: this.redis?.port ?? (await freeTcpPort()) };
     for (let i = 0; i < REPLICAS; i++) {
       const setup: ReplicaSetup = { ...common, isFirst: i === 0 };
       const [worker, port] = await Worker.start<number>(REPLICA, [JSON.stringify(setup)]);

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { Agent, get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { freeTcpPort } from '../../../support/processes/free-ports.js';
 import { UsageError } from '../../../support/processes/program.js';
 import { spreadText } from '../../report/text.js';
 import type { Bench } from '../bench.js';
@@ -8,7 +9,7 @@ import { countOption } from '../list-option.js';
 import { cpuSeconds, pause, until, Worker } from '../processes.js';
 import { median } from '../statistics.js';
 import { textTable } from '../text-table.js';
-import { type Broker, freePort, missingBroker, startBroker } from '../transports/broker.js';
+import { type Broker, missingBroker, startBroker } from '../transports/broker.js';
 import { medianAtMost, type Verdict, verdictsText } from '../verdicts.js';
 import type { ReplicaSetup } from './replica.js';
 
@@ -41,7 +42,7 @@ class Deployment {
 
   async start(): Promise<void> {
     if (this.storage === 'redis') this.redis = await startBroker('redis');
-    const common = { storage: this.storage, port: this.redis?.port ?? (await freePort()) };
+    const common = { storage: this.storage, port: this.redis?.port ?? (await freeTcpPort()) };
     for (let i = 0; i < REPLICAS; i++) {
       const setup = JSON.stringify({ ...common, isFirst: i === 0 } satisfies ReplicaSetup);
       const [worker, port] = await Worker.start<number>(new URL('./replica.js', import.meta.url), [setup]);

@@ -1,7 +1,6 @@
 import { type ChildProcess, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { freeTcpPort } from '../../../support/processes/free-ports.js';
 import { end, startProgram, until } from '../processes.js';
 
 export type BrokerName = 'redis' | 'nats';
@@ -54,21 +53,11 @@ export async function startBroker(
   const program = PROGRAMS[name];
   const path = `${SERVER_FOLDER}/${program.command}`;
   const command = existsSync(path) ? path : program.command;
-  const port = await freePort();
+  const port = await freeTcpPort();
   const [first, ...rest] = [...prefix, command, ...program.args(address, port)];
   const child: ChildProcess = startProgram(first!, rest);
   await until(() => isListening(child.pid!, port), START_MS, `${program.command} to listen`);
   return { pid: child.pid!, port, version: versionOf(command), end: () => end(child) };
-}
-
-/** A port of loopback that was free a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 function versionOf(command: string): string {

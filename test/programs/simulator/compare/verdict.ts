@@ -1,3 +1,4 @@
+import { mean } from '../../../support/processes/distribution.js';
 import { type Column, COLUMNS, type Figures } from './figures.js';
 
 /** By the number of further seeds, the value of Student's t that chance exceeds once in 1,000 times. */
@@ -12,7 +13,7 @@ export type Verdict = 'fine' | 'suspected' | 'confirmed';
 /** The geometric mean, so that one extreme seed does not decide. It is shifted by one, because figures can be zero. */
 export function averageOf(runs: readonly Figures[], column: Column): number | undefined {
   if (runs.some(run => run[column] === undefined)) return undefined;
-  return Math.expm1(meanOf(runs.map(run => Math.log1p(run[column]!))));
+  return Math.expm1(mean(runs.map(run => Math.log1p(run[column]!))));
 }
 
 /** Whether the average is worse than the column allows. Both sides have the runs of the same seeds. */
@@ -21,7 +22,7 @@ function looksWorse(before: readonly Figures[], after: readonly Figures[], colum
   const is = averageOf(after, column);
   if (was === undefined || is === undefined) return false;
   if (!COLUMNS[column].countsEverySeed && Math.abs(is - was) < MIN_DIFFERENCE) return false;
-  return !COLUMNS[column].allows(is, was) && meanOf(setbacksOf(before, after, column)) > 1e-9;
+  return !COLUMNS[column].allows(is, was) && mean(setbacksOf(before, after, column)) > 1e-9;
 }
 
 /** A paired t-test. The first seed raised the suspicion, and so is no evidence for it. */
@@ -30,19 +31,15 @@ export function verdictOf(before: readonly Figures[], after: readonly Figures[],
   const setbacks = setbacksOf(before, after, column).slice(1);
   const critical = CRITICAL_T[setbacks.length];
   if (critical === undefined) return 'suspected';
-  const mean = meanOf(setbacks);
-  const standardError = Math.sqrt(meanOf(setbacks.map(each => (each - mean) ** 2)) / (setbacks.length - 1));
-  if (mean > critical * standardError) return 'confirmed';
+  const meanSetback = mean(setbacks);
+  const standardError = Math.sqrt(mean(setbacks.map(each => (each - meanSetback) ** 2)) / (setbacks.length - 1));
+  if (meanSetback > critical * standardError) return 'confirmed';
   const mayBeRareLoss = COLUMNS[column].countsEverySeed && setbacks.every(each => each >= 0);
-  return mayBeRareLoss || mean > standardError ? 'suspected' : 'fine';
+  return mayBeRareLoss || meanSetback > standardError ? 'suspected' : 'fine';
 }
 
 /** For each seed, the logarithm of the factor by which the column got worse. */
 function setbacksOf(before: readonly Figures[], after: readonly Figures[], column: Column): number[] {
   const sign = COLUMNS[column].isHigherBetter ? -1 : 1;
   return after.map((run, i) => sign * (Math.log1p(run[column]!) - Math.log1p(before[i]![column]!)));
-}
-
-function meanOf(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value) / values.length;
 }

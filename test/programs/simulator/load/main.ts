@@ -1,8 +1,8 @@
 /** Runs one simulation of a cluster under load: see `--help`. */
 import { parseArgs } from 'node:util';
 import { replaceCipher } from '../null-cipher.js';
-import { UsageError } from '../options.js';
-import { print, runProgram, teller } from '../program.js';
+import { runProgram, UsageError } from '../../../support/processes/program.js';
+import { print, teller } from '../program.js';
 import { runSlowLinks, SLOW_LINKS_DEFAULTS, type SlowLinksResult } from './slow-links.js';
 import { runSoak, SOAK_DEFAULTS, type SoakResult } from './soak.js';
 
@@ -81,4 +81,4 @@ function numberOf(name: string, text: string | undefined, otherwise: number): nu
   throw new UsageError(`--${name} takes a number above 0`);
 }
 
-runProgram(main);
+await runProgram(main);

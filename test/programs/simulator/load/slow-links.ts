@@ -2,6 +2,7 @@ import { BroadcastQueue } from '../../../../lib/runtime/messaging/pump/broadcast
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import type { BroadcastResult } from '../../../../lib/engine/broadcast/dissemination.js';
 import { VirtualCluster, type VirtualNode } from '../../../support/engine/virtual-cluster.js';
+import { sum } from '../../../support/processes/distribution.js';
 import { percentilesOf, type Percentiles, roundedPercentiles } from '../percentiles.js';
 import { AccessLinks } from './access-links.js';
 
@@ -264,8 +265,4 @@ function spreadRates(nodes: number, slowest: number, fastest: number, random: Se
 function lossesOf({ engine }: VirtualNode): number {
   const { drops, eventsTooLate } = engine.context.counters;
   return drops.segment_lost + drops.old_segment + eventsTooLate;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -1,12 +1,5 @@
-import {
-  checkClusterOptions,
-  choice,
-  CLUSTER_DEFAULTS,
-  type ClusterOptions,
-  share,
-  UsageError,
-  whole,
-} from '../options.js';
+import { UsageError } from '../../../support/processes/program.js';
+import { checkClusterOptions, choice, CLUSTER_DEFAULTS, type ClusterOptions, share, whole } from '../options.js';
 
 /** Scenarios that are about members, not messages. */
 export const MEMBERSHIP_SCENARIOS = [

@@ -1,4 +1,5 @@
 import type { Percentiles } from '../percentiles.js';
+import type { settingsOf } from '../result.js';
 import type { DetectionReport } from './detection.js';
 import type { DisturbanceReport } from './false-downs.js';
 import type { IdleReport } from './idle.js';
@@ -10,19 +11,8 @@ import type { RollingReport } from './rolling.js';
 import type { FalseDown, Judgements } from './witness.js';
 
 /** All figures of a run about members. What the scenario does not measure is null. */
-export interface MembershipResult extends Omit<Judgements, 'falseDowns'> {
+export interface MembershipResult extends ReturnType<typeof settingsOf>, Omit<Judgements, 'falseDowns'> {
   readonly scenario: MembershipOptions['scenario'];
-  readonly nodes: number;
-  readonly zones: number;
-  readonly loss: number;
-  readonly seed: number;
-  readonly strategy: MembershipOptions['strategy'];
-  readonly subscriptions: number;
-  readonly start: 'warm' | 'cold';
-  readonly cipher: MembershipOptions['cipher'];
-  readonly settleSeconds: number;
-  /** On what it was made, if not on Node.js. */
-  readonly runtime?: string;
   /** Of each death: how long until every survivor had told of it, ms. */
   readonly detectionMs: Percentiles | null;
   /** `down` about a member that runs, and that the scenario has not cut off from the cluster. */
@@ -32,8 +22,6 @@ export interface MembershipResult extends Omit<Judgements, 'falseDowns'> {
   /** Sent without any messages, UDP payload. */
   readonly idleBytesPerSecondPerNode: number;
   readonly idlePacketsPerSecondPerNode: number;
-  /** What the heap holds for one member in the table of one engine, bytes. */
-  readonly memberBytes: number;
   /** The first of the false downs. */
   readonly falseDownExamples: readonly FalseDown[];
   readonly detection?: DetectionReport;

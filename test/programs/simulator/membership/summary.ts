@@ -1,4 +1,5 @@
 import { rounded } from '../percentiles.js';
+import { settingsOf } from '../result.js';
 import type { RunDigest } from '../run-digest.js';
 import type { IdleCost } from './idle.js';
 import type { MembershipOptions } from './options.js';
@@ -13,7 +14,6 @@ export interface FinishedMembershipRun {
   readonly stages: readonly Stage[];
   readonly report: ScenarioReport;
   readonly idle: IdleCost;
-  readonly memberBytes: number;
   readonly digest: RunDigest;
   /** Wall time of the beginning, ms. */
   readonly startedAt: number;
@@ -29,21 +29,12 @@ export function summarise(run: FinishedMembershipRun): MembershipResult {
   const tableFaults = stages.reduce((sum, stage) => sum + stage.countTableFaults(), 0);
   return {
     scenario: options.scenario,
-    nodes: options.nodes,
-    zones: options.zones,
-    loss: options.loss,
-    seed: options.seed,
-    strategy: options.strategy,
-    subscriptions: options.subscriptions,
-    start: options.coldStart || options.scenario === 'join' ? 'cold' : 'warm',
-    cipher: options.cipher,
-    settleSeconds: options.settleMs / 1_000,
+    ...settingsOf({ ...options, coldStart: options.coldStart || options.scenario === 'join' }),
     detectionMs,
     falseDowns,
     convergenceMs: convergenceMs === null ? null : rounded(convergenceMs),
     idleBytesPerSecondPerNode: idle.bytesPerSecond,
     idlePacketsPerSecondPerNode: idle.packetsPerSecond,
-    memberBytes: run.memberBytes,
     ...judgements,
     falseDownExamples: stages.flatMap(({ witness }) => witness.examples).slice(0, MAX_EXAMPLES),
     ...details,

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { HELP, parseCommandLine } from '../command-line.js';
 import { MEMBERSHIP_DEFAULTS, MEMBERSHIP_SCENARIOS } from '../membership/options.js';
-import { SIMULATION_DEFAULTS, UsageError } from '../options.js';
+import { UsageError } from '../../../support/processes/program.js';
+import { SIMULATION_DEFAULTS } from '../options.js';
 
 const parse = (text: string) => parseCommandLine(text === '' ? [] : text.split(' '));
 

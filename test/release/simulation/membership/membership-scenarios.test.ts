@@ -10,7 +10,7 @@ const run = (options: Partial<MembershipOptions>, hooks: MembershipHooks = {}) =
 
 /** All figures that do not depend on the machine. */
 function reproducible(options: Partial<MembershipOptions>): Partial<MembershipResult> {
-  const { wallSeconds: _wall, peakMemoryMiB: _memory, memberBytes: _bytes, ...figures } = run(options);
+  const { wallSeconds: _wall, peakMemoryMiB: _memory, ...figures } = run(options);
   return figures;
 }
 

@@ -1,3 +1,4 @@
+import { mean } from '../../../../support/processes/distribution.js';
 import type { Kind } from '../../nodes/workload.js';
 import { RELEASE } from '../releases.js';
 import { Dice } from './dice.js';
@@ -190,7 +191,7 @@ function withBusyHandlers(dice: Dice, plan: Plan): Plan {
 /** Whether a run stays cheap although an instance reads its socket rarely. */
 function isSmall({ cluster, calls }: Plan): boolean {
   const instances = cluster.emitters + cluster.listeners + cluster.bystanders;
-  return instances <= MAX_BUSY_INSTANCES && calls.count * meanOf(calls.sizes) <= MAX_BUSY_BYTES;
+  return instances <= MAX_BUSY_INSTANCES && calls.count * mean(calls.sizes) <= MAX_BUSY_BYTES;
 }
 
 function withHealthyNetwork(plan: Plan): Plan {
@@ -294,14 +295,10 @@ function bytesPerCall(
   minBytes: number,
 ): number {
   const others = cluster.listeners + cluster.emitters - 1;
-  const bytes = meanOf(sizes.map(size => Math.max(size, minBytes)));
+  const bytes = mean(sizes.map(size => Math.max(size, minBytes)));
   const plain = bytes * (cluster.isOneService ? others : cluster.listeners);
   const byKind = { plain, cache: minBytes * others, group: bytes + minBytes, request: bytes + minBytes };
-  return meanOf(kinds.map(kind => byKind[kind]));
-}
-
-function meanOf(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value) / values.length;
+  return mean(kinds.map(kind => byKind[kind]));
 }
 
 function drawHandlers(dice: Dice, { listeners }: ClusterPlan, { kinds, count, keys }: CallsPlan): HandlersPlan {
