@@ -2,7 +2,7 @@ import { GwyhOptionsError, parseJson } from '../../shared/index.js';
 import { parseService } from './application.js';
 import { parseQueue } from './queue.js';
 import { integer, MILLISECONDS } from './scalars.js';
-import { isUnset, parseJsonArray, unquote } from './spelling.js';
+import { isUnset, parseJsonArray, splitList } from './spelling.js';
 
 /**
  * A queue group that an emitter expects, whether or not any instance has seen a member of it.
@@ -109,14 +109,12 @@ function parsePatterns(value: unknown, source: string): Pattern[] {
 function splitPatterns(text: string, source: string): unknown[] {
   const array = parseJsonArray(text);
   if (array !== undefined) return array;
-  // YAML prints lists as [a, b].
-  const list = unquote(text).replace(/^\[(.*)\]$/s, '$1');
-  const entries = list.split(/[,;\r\n]/).map(unquote);
+  const entries = splitList(text);
   // No event would wait for a pattern that was guessed wrongly.
   if (entries.some(entry => /[\s{}]/.test(entry))) {
     throw new GwyhOptionsError(source, text, 'use commas between patterns, or an array if one has spaces or braces.');
   }
-  return entries.filter(Boolean);
+  return entries;
 }
 
 function isPattern(value: unknown): value is Pattern {

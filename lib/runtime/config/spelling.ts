@@ -18,6 +18,13 @@ export function parseJsonArray(text: string): unknown[] | undefined {
   return Array.isArray(value) ? value : undefined;
 }
 
+/** Splits a list whose entries may contain spaces. YAML prints lists as [a, b]. */
+export function splitList(text: string): string[] {
+  const list = unquote(text).replace(/^\[(.*)\]$/s, '$1');
+  const entries = list.split(/[,;\r\n]/).map(unquote);
+  return entries.filter(Boolean);
+}
+
 const REFERENCE = /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|^\$[A-Za-z_]\w*$|^%\w+%$|^<.*>$/;
 const MISSING_VALUE = /^(?:undefined|null|\[object \w+\]|(?:change|replace)[-_ ]?me)$/i;
 

@@ -1,6 +1,6 @@
 import { MAX_SCOPE_ZONES, MAX_ZONE_BYTES } from '../../engine/index.js';
 import { describeValue, fitsBytes, GwyhOptionsError, type Log, MAX_PARSED_LENGTH } from '../../shared/index.js';
-import { parseJsonArray, unquote } from './spelling.js';
+import { parseJsonArray, splitList, unquote } from './spelling.js';
 
 /** Validates the target zones of a broadcast. Array entries are used verbatim. */
 export function parseZones(value: unknown): readonly string[] {
@@ -13,16 +13,13 @@ export function parseZones(value: unknown): readonly string[] {
 function splitZones(text: string): unknown[] {
   const array = parseJsonArray(text);
   if (array !== undefined) return array;
-  // YAML prints lists as [a, b].
-  const entries = unquote(text)
-    .replace(/^\[(.*)\]$/s, '$1')
-    .split(/[,;\r\n]/);
+  const entries = splitList(text);
   // Nobody is told about an event for a zone that does not exist, so a wrong guess would lose it silently.
-  if (entries.some(entry => /\s/.test(unquote(entry)))) {
+  if (entries.some(entry => /\s/.test(entry))) {
     const fix = 'a space could separate zones or belong to a name. Use commas, or an array for names with spaces.';
     throw new GwyhOptionsError('zones', text, fix);
   }
-  return entries.map(unquote).filter(Boolean);
+  return entries;
 }
 
 function isZone(zone: unknown): zone is string {
@@ -42,11 +39,8 @@ export class ZoneSpellings {
     if (this.seen.has(zone) || this.seen.size >= MAX_TRACKED_ZONES) return;
     this.seen.add(zone);
     const folded = unquote(zone).normalize('NFKC').toLowerCase();
-    const first = this.firstSpellings.get(folded);
-    if (first === undefined) {
-      this.firstSpellings.set(folded, zone);
-      return;
-    }
+    const first = this.firstSpellings.getOrInsert(folded, zone);
+    if (first === zone) return;
     this.logger.warn(
       'GWYH_CONFIG_ZONE_SPELLING',
       `Zones ${describeValue(first)} and ${describeValue(zone)} differ only in case, quotes, whitespace or Unicode ` +

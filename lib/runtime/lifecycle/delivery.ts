@@ -179,7 +179,7 @@ export class Delivery implements MemberListener {
 
   memberChanged(event: MemberEvent): void {
     this.sender.memberChanged(event, this.parts.scheduler.now());
-    this.failedEmitters.memberChanged(event);
+    this.failedEmitters.memberChanged(event, this.parts.scheduler.now());
     this.farewells.memberChanged(event, this.parts.scheduler.now());
     this.updateGroups(event.member.id);
     if (event.type === 'down') this.groupSender.memberDown(event.member.id);

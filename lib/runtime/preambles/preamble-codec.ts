@@ -76,7 +76,8 @@ export function readTrailer(bytes: Uint8Array, start: number, end: number): Trai
 
 export function encodePreamble({ channelId, origin = '', previous, payloads }: Preamble): Uint8Array {
   const stamp = new Uint8Array(STAMP_BYTES);
-  writeStamp(stamp, 0, previous);
+  writeUint(stamp, 0, NUMBER_BYTES, previous.number);
+  writeUint(stamp, NUMBER_BYTES, AGE_BYTES, roundAge(previous.ageMs));
   const fields = [Buffer.from(channelId), Buffer.from(origin, 'hex'), stamp, ...payloads];
   const body = Buffer.allocUnsafe(fields.reduce((sum, field) => sum + LENGTH_BYTES + field.length, 0));
   let at = 0;
@@ -105,18 +106,9 @@ export function decodePreamble(body: Uint8Array): Preamble | undefined {
   return {
     channelId: channelId.toString(),
     origin: origin.length === 0 ? undefined : origin.toString('hex'),
-    previous: readStamp(stamp, 0),
+    previous: { number: readUint(stamp, 0, NUMBER_BYTES), ageMs: readUint(stamp, NUMBER_BYTES, AGE_BYTES) },
     payloads,
   };
-}
-
-function writeStamp(bytes: Uint8Array, at: number, { number, ageMs }: Stamp): void {
-  writeUint(bytes, at, NUMBER_BYTES, number);
-  writeUint(bytes, at + NUMBER_BYTES, AGE_BYTES, roundAge(ageMs));
-}
-
-function readStamp(bytes: Uint8Array, at: number): Stamp {
-  return { number: readUint(bytes, at, NUMBER_BYTES), ageMs: readUint(bytes, at + NUMBER_BYTES, AGE_BYTES) };
 }
 
 /** Downwards, because a receiver must not take a message for older than it is. */

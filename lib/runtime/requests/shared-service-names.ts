@@ -58,9 +58,7 @@ export class SharedServiceNames {
 
   private handlersOf(id: NodeId): Handlers {
     const { catalog } = this.parts.directory.profileOf(id);
-    const handlers = this.handlers.get(catalog) ?? listHandlers(catalog);
-    this.handlers.set(catalog, handlers);
-    return handlers;
+    return this.handlers.getOrInsertComputed(catalog, listHandlers);
   }
 }
 

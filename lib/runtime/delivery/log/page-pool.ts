@@ -17,9 +17,7 @@ export class PagePool {
   give(page: Uint8Array): void {
     if (this.bytes > MAX_FREE_BYTES) this.clear();
     this.bytes += page.length;
-    const pages = this.free.get(page.length);
-    if (pages === undefined) this.free.set(page.length, [page]);
-    else pages.push(page);
+    this.free.getOrInsertComputed(page.length, () => []).push(page);
   }
 
   clear(): void {

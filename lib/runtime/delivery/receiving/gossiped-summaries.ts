@@ -74,10 +74,9 @@ export class GossipedSummaries {
   heard(from: NodeId, inbox: Inbox, positions: readonly Position[]): void {
     const { messenger } = this.parts;
     if (inbox.received === 0 || messenger.identify(from).zone !== messenger.self.zone) return;
-    const announced = this.announced.get(inbox) ?? new Map<string, number>();
+    const announced = this.announced.getOrInsertComputed(inbox, () => new Map());
     for (const { topic, sequence } of positions)
       put(announced, topic.id, Math.max(sequence, announced.get(topic.id) ?? 0), MAX_ANNOUNCED);
-    this.announced.set(inbox, announced);
   }
 
   private rankAmong(listeners: readonly Member[]): number {

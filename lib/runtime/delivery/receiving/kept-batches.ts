@@ -34,10 +34,8 @@ export class KeptBatches {
   /** Oldest first. */
   positionsFor(interest: LaneInterest): readonly Position[] {
     this.matches ??= new WeakMap();
-    const matching =
-      this.matches.get(interest) ?? this.positions.all.filter(({ topic }) => interest.matches(topic.pattern));
-    this.matches.set(interest, matching);
-    return matching;
+    const isWanted = ({ topic }: Position): boolean => interest.matches(topic.pattern);
+    return this.matches.getOrInsertComputed(interest, () => this.positions.all.filter(isWanted));
   }
 
   add(batch: KeptBatch): void {

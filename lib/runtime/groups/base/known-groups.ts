@@ -200,14 +200,11 @@ export class KnownGroups {
   }
 
   private match(pattern: string, zones: readonly string[] | undefined, service: string | undefined): Destination[] {
-    const patternsByGroup = new Map<string, Set<string>>();
-    for (const each of this.taking(pattern, zones, service)) {
-      patternsByGroup.set(each.group, (patternsByGroup.get(each.group) ?? new Set<string>()).add(each.pattern));
-    }
+    const byGroup = Map.groupBy(this.taking(pattern, zones, service), each => each.group);
     const expected = this.expecting(pattern).filter(each => service === undefined || each.service === service);
-    const groups = new Set([...patternsByGroup.keys(), ...expected.map(({ group }) => group)]);
+    const groups = new Set([...byGroup.keys(), ...expected.map(({ group }) => group)]);
     return [...groups].map(group => {
-      const patterns = [...(patternsByGroup.get(group) ?? NONE)];
+      const patterns = [...new Set(byGroup.get(group)?.map(each => each.pattern))];
       const timeoutMs = longestWait(expected.filter(each => each.group === group));
       const routeId = JSON.stringify([GROUP_NAMESPACE + group, patterns, zones, timeoutMs]);
       const destination = { routeId, group, pattern, zones, timeoutMs };

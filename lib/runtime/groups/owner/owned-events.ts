@@ -10,7 +10,7 @@ import { EventRoom, explainFull } from './event-room.js';
 import { KeyOrder } from './key-order.js';
 import type { Destination, KnownGroups } from '../base/known-groups.js';
 import type { LostEvents } from '../base/lost-events.js';
-import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent, type OutgoingRoute } from './outgoing-event.js';
+import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent } from './outgoing-event.js';
 import { Pauses } from './pauses.js';
 import { RouteTable } from './route-table.js';
 
@@ -100,7 +100,9 @@ export class OwnedEvents {
         event.moveTo('new');
       }
       if (route.bytes === 0) route.progressAt = now;
-      this.changeRoute(event, route);
+      this.recharge(event, () => {
+        event.route = route;
+      });
       if (isQueued) this.dispatcher.requeue(event);
     }
   }
@@ -120,15 +122,13 @@ export class OwnedEvents {
   /** From now on, the event goes only to members whose handlers are safe to repeat. */
   markRepeated(event: OutgoingEvent): void {
     const { message } = event;
-    this.budget.charge(event.route, -event.bytes);
     event.mayHaveRun = true;
     // Its number of attempts would not tell a new owner.
     if (event.runs === 0) event.header = { ...event.header, mayHaveRun: true };
-    this.keys.recount(event, () => {
+    this.recharge(event, () => {
       event.route = this.routes.forRetries(event.route);
       event.body = encodeGroupMessage({ ...message, header: event.header });
     });
-    this.budget.charge(event.route, event.bytes);
   }
 
   /** The event has run, or has a new owner. */
@@ -193,13 +193,11 @@ export class OwnedEvents {
     return next;
   }
 
-  /** Requires that the event is not in its route's queue. */
-  private changeRoute(event: OutgoingEvent, route: OutgoingRoute): void {
+  /** Changes the route or the size of an event that is not in its route's queue. */
+  private recharge(event: OutgoingEvent, change: () => void): void {
     this.budget.charge(event.route, -event.bytes);
-    this.keys.recount(event, () => {
-      event.route = route;
-    });
-    this.budget.charge(route, event.bytes);
+    this.keys.recount(event, change);
+    this.budget.charge(event.route, event.bytes);
   }
 
   private charge({ route, bytes }: OutgoingEvent, now: number): void {

@@ -64,8 +64,10 @@ class MeterTable {
     const { others } = this;
     if (to !== undefined && others.size >= MAX_OTHERS && !others.has(`to ${to}`)) to = OTHER_PATTERNS;
     const key = to === undefined ? kind : `to ${to}`;
-    if (!others.has(key)) others.set(key, new Meter({ kind, direction, pattern: OTHER_PATTERNS, to }, this.clock));
-    return others.get(key)!;
+    return others.getOrInsertComputed(
+      key,
+      () => new Meter({ kind, direction, pattern: OTHER_PATTERNS, to }, this.clock),
+    );
   }
 }
 

@@ -1,10 +1,17 @@
 import { NODE_ID_BYTES, type NodeId, put, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../../engine/index.js';
-import { DRAINING_KEY, parseJson, PatternIndex } from '../../../shared/index.js';
+import {
+  DRAINING_KEY,
+  isStrings,
+  parseJson,
+  PatternIndex,
+  STARTING_NAME,
+  STATUS_NAMESPACE,
+} from '../../../shared/index.js';
 import { isTags, NO_TAGS, type Tags } from '../../config/tags.js';
-import type { HandlerName } from '../../messaging/messages.js';
+import { type HandlerName, handlerName } from '../../messaging/messages.js';
 import { type Handling, parseHandling } from './handling.js';
 import { applyEdits, findEdits } from './catalog-edits.js';
-import { APPLICATION_LANE, Interest, isStrings, LaneInterest } from './interest.js';
+import { APPLICATION_LANE, Interest, LaneInterest } from './interest.js';
 import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
 import type { PatternInfo } from '../../monitoring/statistics/statistics-types.js';
 import type { MemberName } from '../../members/member-info.js';
@@ -21,6 +28,7 @@ export const WHOLE = 256 ** VERSION_BYTES - 1;
 /** After so many new catalogs, those that no member has any more are forgotten. */
 const SWEEP_CATALOGS = 64;
 const NEWLINE = 10;
+const STARTING = handlerName(STATUS_NAMESPACE, STARTING_NAME);
 
 /** The names that a member advertises, each with its namespace. Replicas share one catalog. */
 export class Catalog {
@@ -46,6 +54,10 @@ export class Catalog {
   /** Whether the member has withdrawn its names or groups. */
   get isWithdrawn(): boolean {
     return this.names.has(DRAINING_KEY) || this.handling.draining === true;
+  }
+
+  get isStarting(): boolean {
+    return this.serves(STARTING);
   }
 
   serves(handler: HandlerName): boolean {
@@ -104,14 +116,8 @@ export function profileRecord(
   { tags, catalog }: Profile,
   name: MemberName,
 ): ProfileRecord {
-  return {
-    author,
-    version,
-    tags,
-    catalog,
-    name,
-    json: JSON.stringify([author, version, tags, name.service, name.host]),
-  };
+  const json = JSON.stringify([author, version, tags, name.service, name.host]);
+  return { author, version, tags, catalog, name, json };
 }
 
 /** Indexes full names by the part behind their namespace. */
@@ -165,16 +171,11 @@ export function* encodeProfiles(
   records: readonly ProfileRecord[],
   lineOf = (record: ProfileRecord): string => record.catalog.json,
 ): Iterable<Uint8Array> {
-  const byCatalog = new Map<string, string[]>();
-  for (const record of records) {
-    const line = lineOf(record);
-    const members = byCatalog.get(line) ?? put(byCatalog, line, []);
-    members.push(record.json);
-  }
+  const byCatalog = Map.groupBy(records, record => lineOf(record));
   let text = '';
   let bytes = 0;
   for (const [catalog, members] of byCatalog) {
-    for (const [i, member] of members.entries()) {
+    for (const [i, { json: member }] of members.entries()) {
       let lines = i === 0 ? `${catalog}\n${member}\n` : `${member}\n`;
       if (bytes > 0 && bytes + Buffer.byteLength(lines) > UNICAST_EXTRA_BYTES) {
         yield Buffer.from(text);

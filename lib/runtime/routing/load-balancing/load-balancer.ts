@@ -66,10 +66,8 @@ export class Balancer {
   setMembers(members: readonly MemberIdentity[], healthOf: (id: NodeId) => MemberHealth): void {
     const candidates = members.map(({ id, zone }) => {
       const health = healthOf(id);
-      const candidate =
-        this.known.get(health) ?? new Candidate(Object.freeze({ id, zone }), health, zone === this.zone);
-      this.known.set(health, candidate);
-      return candidate;
+      const create = (): Candidate => new Candidate(Object.freeze({ id, zone }), health, zone === this.zone);
+      return this.known.getOrInsertComputed(health, create);
     });
     this.local.candidates = candidates.filter(({ isLocal }) => isLocal);
     this.remote.candidates = candidates.filter(({ isLocal }) => !isLocal);

@@ -1,5 +1,4 @@
 import { type GwyhEngine, isLive, type NodeId, put } from '../../../engine/index.js';
-import { STARTING_NAME, STATUS_NAMESPACE } from '../../../shared/index.js';
 import type { AvoidedMember } from '../../monitoring/statistics/statistics-types.js';
 import { findAffine } from './affinity.js';
 import { Balancer } from './load-balancer.js';
@@ -7,7 +6,7 @@ import type { Candidate } from './candidate.js';
 import type { Directory } from '../directory/directory.js';
 import type { Catalog } from '../directory/profile.js';
 import { type JoinProgress, PROPAGATION_MS } from '../directory/join-progress.js';
-import { type HandlerName, handlerName } from '../../messaging/messages.js';
+import type { HandlerName } from '../../messaging/messages.js';
 import type { MemberHealth, Reachability } from './reachability.js';
 import type { MemberIdentity } from '../../messaging/request-types.js';
 
@@ -16,8 +15,6 @@ const MAX_FETCHES = 16;
 
 const MAX_ROUTES = 1_024;
 const MAX_AVOIDED = 32;
-
-const STARTING = handlerName(STATUS_NAMESPACE, STARTING_NAME);
 
 interface Route {
   readonly balancer: Balancer;
@@ -198,7 +195,7 @@ export class Router {
       route.version = this.version;
       const members = [self, ...this.engine.members].filter(member => this.matches(query, member));
       route.balancer.setMembers(members, id => this.reachability.healthOf(id));
-      route.starting = members.map(({ id }) => id).filter(id => this.directory.profileOf(id).catalog.serves(STARTING));
+      route.starting = members.map(({ id }) => id).filter(id => this.directory.profileOf(id).catalog.isStarting);
     }
     return route;
   }

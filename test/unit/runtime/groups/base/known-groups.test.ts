@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { GwyhMessageTooLargeError } from '../../../../../lib/shared/errors.js';
 import { KnownGroups } from '../../../../../lib/runtime/groups/base/known-groups.js';
-import { encodeAge, groupHandlerName } from '../../../../../lib/runtime/messaging/group-messages.js';
+import { encodeNumber, groupHandlerName } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { Lab, times } from '../../delivery/lab.js';
 
 let lab;
@@ -19,7 +19,7 @@ const vacancy = (ms, pattern = 'a') => [groupHandlerName('g', pattern).fullName,
 function answer(member, ageMs) {
   lab.pass(0);
   for (const { id } of member.take('groupRegister'))
-    member.send('groupRegistered', id, ageMs === undefined ? undefined : encodeAge(ageMs));
+    member.send('groupRegistered', id, ageMs === undefined ? undefined : encodeNumber(ageMs));
   lab.pass(0);
   return [...lab.members.values()].flatMap(each => each.take('groupEvent')).map(({ sequence }) => sequence);
 }

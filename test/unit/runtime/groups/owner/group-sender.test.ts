@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
-import { encodeAge, encodeGroupMessage, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
+import { encodeNumber, encodeGroupMessage, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { isPending, Lab, times } from '../../delivery/lab.js';
 
 const WORKER = { names: null, groups: ['g a', 'g b'] };
@@ -8,7 +8,7 @@ const RETRYING = { ...WORKER, handling: { attempts: [['g', 'a', false, 3]] } };
 let lab, first, second;
 
 function register(member) {
-  for (const { id } of member.take('groupRegister')) member.send('groupRegistered', id, encodeAge(0));
+  for (const { id } of member.take('groupRegister')) member.send('groupRegistered', id, encodeNumber(0));
   lab.pass(0);
 }
 
