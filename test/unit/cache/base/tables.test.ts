@@ -7,7 +7,7 @@ import { ExpiringTable } from '../../../../lib/cache/base/expiring-table.js';
 import { ALL, idOf, outerPathOf } from '../../../../lib/cache/base/invalidation.js';
 import { Race, RacingLoader } from '../../../../lib/cache/base/race.js';
 import { TaggedTable } from '../../../../lib/cache/base/tagged-table.js';
-import { times } from '../scripted-node.js';
+import { times } from '../cache-lab.js';
 
 const shared = {};
 const dated = at => ({ at: new Date(at), bytes: Buffer.of(at), deep: { a: { b: { c: at } } } });

@@ -2,13 +2,12 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { momentOf } from '../../../../lib/cache/base/moment.js';
 import { CrashExpiry } from '../../../../lib/cache/bus/crash-expiry.js';
 import { Freshness } from '../../../../lib/cache/bus/freshness.js';
-import { follow, scriptNode, times } from '../scripted-node.js';
+import { follow, startLab, times } from '../cache-lab.js';
 
 const [A, B] = [{}, {}];
-let clock, internals, freshness, expired;
-beforeEach(() => {
-  let node;
-  ({ node, clock, internals } = scriptNode());
+let cluster, clock, node, freshness, expired;
+beforeEach(async () => {
+  ({ cluster, clock, node } = await startLab(1));
   expired = [];
   freshness = new Freshness(node, before => expired.push(before));
 });
@@ -91,25 +90,27 @@ it('a value that was loaded within the lag after an open gap is rechecked when t
   ).toEqual([Infinity, at + 300, Infinity, Infinity]);
 });
 
-it.each([
-  [100, { partitionedUntil: 100 }, true],
-  [100, { partitionedUntil: 99 }, false],
-  [99, { partitionedUntil: Infinity }, false],
-  [100, { givenUpAt: 1 }, true],
-  [100, { givenUpAt: 0 }, false],
-])('at %i ms with %j, a value from 0 ms has outlived a partitionTtlMs of 100: %s', (now, state, expected) => {
-  const { partitionedUntil = -1, givenUpAt = -1 } = state;
-  clock.now = () => now;
-  expect(freshness.hasOutlived({ at: 0 }, 100)).toBe(false);
-  internals.connectivity = { partitionedUntil, departures: { givenUpAt } };
-  expect([100, Infinity].map(ttlMs => freshness.hasOutlived({ at: 0 }, ttlMs))).toEqual([expected, false]);
-});
-
-it('a partition is reported before a gap', () => {
+it('a partition is reported before a gap, and ends the values that reach partitionTtlMs during it', async () => {
+  const [other] = await cluster.add(1);
+  const old = { at: clock.now() - 1_000 };
   freshness.opened(A);
-  expect(freshness.report()).toEqual({ state: 'behind', lostAddresses: [] });
-  internals.connectivity = { isPartitioned: true, missing: { lostAddresses: ['a'] } };
-  expect(freshness.report()).toEqual({ state: 'partitioned', lostAddresses: ['a'] });
+  expect([freshness.report(), freshness.hasOutlived(old, 100)]).toEqual([
+    { state: 'behind', lostAddresses: [] },
+    false,
+  ]);
+
+  cluster.isolate(other);
+  await cluster.pass(30_000, 1_000);
+  const { address, port } = other.address;
+  expect(freshness.report()).toMatchObject({ state: 'partitioned', lostAddresses: [`${address}:${port}`] });
+  const since = { at: clock.now() - 100 };
+  expect([100, 101, Infinity].map(ttlMs => freshness.hasOutlived(since, ttlMs))).toEqual([true, false, false]);
+
+  clock.heal();
+  await cluster.until(() => freshness.report().state === 'behind');
+  const later = load();
+  clock.advance(100);
+  expect([since, later].map(each => freshness.hasOutlived(each, 100))).toEqual([true, false]);
 });
 
 /** The sequence number 1 expires after 618 ms of the spread, and 0 at its start. */

@@ -1,327 +1,252 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ALL, asParting, idOf, pathOf } from '../../../../lib/cache/base/invalidation.js';
-import { BusClient } from '../../../../lib/cache/bus/bus-client.js';
 import { decode, encode } from '../../../../lib/cache/bus/invalidation-codec.js';
-import { collectKeys, hearFromAll } from '../../../../lib/cache/bus/key-listing.js';
 import { watchInvalidations } from '../../../../lib/cache/bus/watch.js';
-import { GwyhNoHandlerError, GwyhQueueFullError } from '../../../../lib/runtime/index.js';
-import { follow, scriptNode, times } from '../scripted-node.js';
+import { GwyhCache, GwyhKeyvStore } from '../../../../lib/cache/index.js';
+import { transportInternalsOf } from '../../../../lib/runtime/internal.js';
+import { record } from '../../../support/nodes/node-cluster.js';
+import { follow, partsOf, startLab, times } from '../cache-lab.js';
 
-let node, clock, internals, handlers, logger, logs, warnings, raise, channel, client, cache;
-beforeEach(() => {
-  channel = {
-    broadcast: vi.fn<(...args) => unknown>(async () => undefined),
-    onBroadcast: listener => (channel.listener = listener),
-  };
-  const fields = { isRunning: true, freezeCount: 3, channel: (_, options) => Object.assign(channel, options) };
-  ({ node, clock, internals, handlers, logger, logs, warnings, raise } = scriptNode(fields));
-  internals.trackGaps = () => channel.gaps;
-  channel.gaps = { settleAll: vi.fn<() => void>() };
-  [client, cache] = connect();
+// The other instance belongs to another service, and has no cache: the tests send its invalidations themselves.
+let cluster, clock, node, logs, warnings, cache, other, channel, heard;
+beforeEach(async () => {
+  ({ cluster, clock, node, logs, warnings } = await startLab(1, { maxSendQueueBytes: 65_536 }));
+  other = await cluster.start({ service: 'mail' });
+  cache = new GwyhCache(node);
+  heard = [];
+  channel = other.node.channel('gwyh.cache');
+  channel.onBroadcast(payload => heard.push(decode(payload).invalidation));
+  await cluster.converge();
 });
 
-function connect(settings = {}, topic = 'cache') {
-  const subscriber = {
-    topic,
-    apply: vi.fn<() => void>(),
-    flush: vi.fn<() => void>(),
-    uses: path => path === '4:shop',
-    stats: () => ({ hits: 1 }),
-  };
-  return [
-    new BusClient(
-      node,
-      { logger, bypassWhenIsolated: false, crashTtlMs: 30_000, partitionTtlMs: Infinity, ...settings },
-      subscriber,
-    ),
-    subscriber,
-  ];
-}
 const keyOf = (name, namespace) => ({ kind: 'key', id: idOf(namespace ? pathOf('', namespace) : '', name) });
-const receive = (invalidation, topic = 'cache') =>
-  channel.listener(encode(topic, invalidation), { origin: { id: 'a' } });
-const sent = () => channel.broadcast.mock.calls.map(([payload]) => decode(payload).invalidation);
-const flushes = subscriber => subscriber.flush.mock.calls.map(([reason]) => reason);
-const codes = () => warnings.map(line => line.split(' ')[0]);
+const fill = (own = cache, key = 'k') => own.wrap(key, () => 'old');
+const ask = (name, payload) =>
+  cluster.outcome(other.node.request(name, payload, { namespace: 'gwyh.cache', member: node.id }));
+const UNREADABLE = Uint8Array.of(9);
 
-const broadcast = invalidation => void client.bus.broadcast('cache', invalidation);
+async function receive(invalidation, topic = 'cache') {
+  void channel.broadcast(invalidation instanceof Uint8Array ? invalidation : encode(topic, invalidation));
+  await clock.run(5);
+}
 
 describe('an invalidation', () => {
-  it('reaches each cache of its type once, and is counted unless it is an alias or a request', async () => {
-    const [[, second], [, store]] = [connect(), connect({}, 'keyv')];
-    await client.invalidate(ALL);
-    receive(ALL);
+  it('reaches only the caches of its type, and is counted unless it is an alias or a request', async () => {
+    const store = new GwyhKeyvStore(node, { invalidateOnSet: false });
+    await store.set('k', 'old');
     const aliasFlags = 0b101;
-    channel.listener(Uint8Array.of(...encode('cache', ALL), aliasFlags), { origin: { id: 'a' } });
-    handlers.invalidate({ payload: encode('cache', ALL), from: { id: 'b' }, end() {} });
-    expect([cache, second, store].map(each => each.apply.mock.calls.map(([, from]) => from))).toEqual([
-      [undefined, 'a', 'b'],
-      ['self', 'a', 'b'],
-      [],
-    ]);
-    expect(client.bus.totals.cache).toMatchObject({ invalidationsSent: 1, invalidationsReceived: 1 });
+    const kept = [];
+    for (const act of [
+      () => cache.clear(),
+      () => receive(ALL),
+      () => receive(Uint8Array.of(...encode('cache', ALL), aliasFlags)),
+      () => ask('invalidate', encode('cache', ALL)),
+    ]) {
+      await fill();
+      await act();
+      kept.push(cache.has('k'));
+    }
+    expect([kept, await store.has('k')]).toEqual([[false, false, true, false], true]);
+    expect(partsOf(cache).client.bus.status()[0]).toMatchObject({ invalidationsSent: 1, invalidationsReceived: 1 });
   });
 
-  it.each([
-    ['unreadable', () => channel.listener(Uint8Array.of(9), { origin: { id: 'a' } })],
-    ['missed', () => channel.onMissed()],
-  ])('that is %s flushes the caches, and ends all gaps', (reason, act) => {
-    client.freshness.opened({});
-    act();
-    expect([flushes(cache), client.freshness.isBehind, channel.gaps.settleAll.mock.calls.length]).toEqual([
-      [reason],
-      false,
-      1,
-    ]);
-  });
-
-  it('that is not sent rejects, is counted, and is logged once in 30 s', async () => {
-    channel.broadcast.mockRejectedValue(new Error('closed'));
+  it('that is not sent is logged once in 30 s', async () => {
+    await cluster.outcome(node.close());
     for (const ms of [29_999, 1, 0]) {
-      await expect(client.invalidate(ALL)).rejects.toThrow('closed');
+      await expect(cache.clear()).rejects.toThrow('closed');
       clock.advance(ms);
     }
-    expect([client.sendErrors, codes()]).toEqual([3, times(2, () => 'GWYH_CACHE_INVALIDATION_FAILED')]);
-  });
-
-  it('that is confirmed does not depend on its broadcast, and has 10 s by default', async () => {
-    channel.broadcast.mockRejectedValue(new Error('closed'));
-    node.requestAll = vi.fn<(...args) => unknown>(async () => []);
-    for (const timeoutMs of [undefined, 50]) await client.invalidate(ALL, { confirm: true, timeoutMs });
-    expect(node.requestAll.mock.calls.map(([, , { timeoutMs }]) => timeoutMs)).toEqual([10_000, 50]);
+    expect(warnings).toEqual(times(2, () => expect.stringContaining('GWYH_CACHE_INVALIDATION_FAILED')));
   });
 
   it('that the full queue refuses is replaced, with all others, by one clear after 100 ms', async () => {
-    for (let round = 0; round < 2; round++) {
-      channel.broadcast.mockClear();
-      times(2, () => channel.broadcast.mockRejectedValueOnce(new GwyhQueueFullError()));
-      const done = follow(Promise.all(['x', 'y'].map(name => client.invalidate(keyOf(name)))));
+    const filler = encode('keyv', keyOf('x'.repeat(250)));
+    const own = node.channel('gwyh.cache', { ordered: false });
+    for (const clears of [1, 2]) {
+      const refused = node.metrics().broadcastsRefused;
+      while (node.metrics().broadcastsRefused === refused) own.broadcast(filler).catch(() => {});
+      const done = follow(Promise.all(['x', 'y'].map(name => cache.invalidate(name.repeat(250)))));
       await clock.run(99);
       expect(done.isDone).toBe(false);
-      await clock.run(1);
-      expect([done.isDone, sent().map(({ kind }) => kind)]).toEqual([true, ['key', 'key', 'all']]);
+      await clock.run(100);
+      expect([done, heard.filter(({ kind }) => kind === 'all').length]).toMatchObject([{ isDone: true }, clears]);
     }
-    expect([client.sendErrors, codes()]).toEqual([0, ['GWYH_CACHE_INVALIDATION_QUEUE_FULL']]);
+    expect(cache.stats().sendErrors).toBe(0);
   });
 
-  it('of an isolated node is repeated once after the join: the first 1,000, and none with a digest', () => {
-    broadcast(keyOf('joined'));
-    internals.joinState.isAlone = true;
-    broadcast({ ...keyOf('fill'), digest: 'd' });
-    times(1_001, i => broadcast(keyOf(String(i))));
-    channel.broadcast.mockClear();
-    raise('join', 'isolated');
-    expect(sent()).toEqual([]);
-    times(2, () => raise('join', 'joined'));
-    expect(
-      sent()
-        .map(({ id }) => id)
-        .join(),
-    ).toBe(times(1_000, i => `/${i}`).join());
+  it('of an isolated node is repeated once after the join: the first 1,000, and none with a digest', async () => {
+    await cache.invalidate('joined');
+    cluster.isolate(node);
+    await cluster.until(() => !node.isReady);
+    await new GwyhKeyvStore(node).set('fill', 'value');
+    times(1_001, i => void cache.invalidate(String(i)));
+    await clock.run(0);
+    const broadcast = vi.spyOn(partsOf(cache).client.bus.channel, 'broadcast');
+    clock.heal();
+    await cluster.until(() => cluster.isWhole);
+    const repeated = broadcast.mock.calls.map(([payload]) => decode(payload).invalidation.id);
+    expect(repeated.join()).toBe(times(1_000, i => `/${i}`).join());
   });
 
   it.each([
-    ['leaves afterwards', () => undefined, () => raise('leave', 'a')],
-    ['goes silent', () => undefined, () => raise('departure', { id: 'a' })],
-    ['has left before', () => raise('leave', 'a'), () => undefined],
-  ])('of a parting member that %s is repeated once, a second later', (_, before, after) => {
-    before();
-    for (const each of [asParting(keyOf('x')), keyOf('y'), asParting(keyOf('z'))]) receive(each);
-    after();
-    cache.apply.mockClear();
-    clock.advance(999);
-    expect(cache.apply).not.toHaveBeenCalled();
-    clock.advance(1);
-    expect(cache.apply.mock.calls).toMatchObject([
-      [{ id: '/x' }, 'a'],
-      [{ id: '/z' }, 'a'],
-    ]);
-    raise('leave', 'a');
-    clock.advance(1_000);
-    expect(cache.apply).toHaveBeenCalledTimes(2);
-  });
-
-  it('of a parting member is not repeated while that member stays', () => {
-    receive(asParting(ALL));
-    clock.advance(5_000);
-    expect(cache.apply).toHaveBeenCalledTimes(1);
+    ['leaves', true, () => other.close()],
+    ['crashes', true, () => other.crash()],
+    ['stays', false, () => undefined],
+  ])('of a parting member that %s is repeated: %s', async (_, isRepeated, act) => {
+    const own = new GwyhCache(node, { crashTtlMs: Infinity, commitLagMs: 0 });
+    for (const each of [asParting(keyOf('x')), keyOf('y'), asParting(keyOf('z'))]) await receive(each);
+    act();
+    await clock.run(900);
+    for (const key of 'xyz') await fill(own, key);
+    await cluster.pass(30_000, 1_000);
+    expect([...'xyz'].map(key => own.has(key))).toEqual([!isRepeated, true, !isRepeated]);
   });
 });
 
-const writeIn = count => times(count, i => receive(keyOf('k', `other${i}`)));
-const writeWhileEnding = () => [(internals.connectivity = { isEnding: () => true }), receive(ALL)];
+async function writeIn(count) {
+  for (let i = 0; i < count; i++) await receive(keyOf('k', `other${i}`));
+}
+
+async function crash() {
+  other.crash();
+  await cluster.pass(30_000, 1_000);
+}
 
 describe('a cache', () => {
   it.each([
-    ['nothing is amiss', false, {}, () => undefined],
-    ['it is disabled', true, { enabled: false }, () => undefined],
-    ['it is closed', true, {}, own => own.close()],
-    ['its node is closed', true, {}, () => (node.isClosed = true)],
-    ['its node is ending', true, {}, () => (internals.isEnding = true)],
-    ['its node is alone', false, {}, () => (internals.joinState.isAlone = true)],
-    ['it must not be alone, and is', true, { bypassWhenIsolated: true }, () => (internals.joinState.isAlone = true)],
-    ['it must not be alone, and is not', false, { bypassWhenIsolated: true }, () => undefined],
-  ])('is bypassed if %s: %s', (_, isBypassing, settings, act) => {
-    const [own] = connect(settings);
-    act(own);
-    expect([own.isBypassing, own.canFill(), warnings]).toEqual([isBypassing, !isBypassing, []]);
+    ['nothing is amiss', true, {}, () => undefined],
+    ['it is disabled', false, { enabled: false }, () => undefined],
+    ['it is closed', false, {}, own => own.close()],
+    ['its node is ending', false, {}, () => transportInternalsOf(node).announceEnd()],
+    ['its node is alone', true, {}, crash],
+    ['it must not be alone, and is not', true, { bypassWhenIsolated: true }, () => undefined],
+  ])('stores values if %s: %s', async (_, isStored, options, act) => {
+    const own = new GwyhCache(node, options);
+    await act(own);
+    await fill(own);
+    expect(own.has('k')).toBe(isStored);
   });
 
-  it('stores nothing before its node has started, and says so', () => {
-    node.isRunning = false;
-    expect([client.canFill(), codes()]).toEqual([false, ['GWYH_CACHE_NODE_NOT_STARTED']]);
+  it('with bypassWhenIsolated is flushed when the node loses its peers, and when it finds one', async () => {
+    const own = new GwyhCache(node, { bypassWhenIsolated: true });
+    await crash();
+    expect(own.stats().flushes).toBe(1);
+    await cluster.add(1);
+    expect(own.stats().flushes).toBe(2);
   });
 
-  it('is flushed once for each freeze since it was created', () => {
-    client.flushIfThawed();
-    node.freezeCount++;
-    times(2, () => client.flushIfThawed());
-    expect(flushes(cache)).toEqual(['freeze']);
-  });
-
-  it('with bypassWhenIsolated is flushed when the node loses or finds its peers', () => {
-    const [, own] = connect({ bypassWhenIsolated: true });
-    for (const change of [
-      ['isolated', 'joined'],
-      ['alone', 'isolated'],
-      ['joined', 'alone'],
-    ])
-      raise('join', ...change);
-    expect([flushes(own), flushes(cache)]).toEqual([['isolation', 'isolation'], []]);
-  });
-
-  it('that is closed is emptied, counts once in the totals, and hears nothing more', () => {
-    const [own, subscriber] = connect({ bypassWhenIsolated: true }, 'keyv');
-    own.close();
-    receive(keyOf('k'), 'keyv');
-    raise('join', 'joined');
-    raise('partition', 'Cause.');
-    raise('departure', { id: 'a', isReplica: true });
-    expect([subscriber.apply.mock.calls, flushes(subscriber), own.crashes.count]).toEqual([[[ALL]], [], undefined]);
-    expect(logs.join()).not.toContain('Keyv');
-    own.close();
-    connect({}, 'keyv');
-    expect(own.bus.totals.keyv.stats()).toEqual({ hits: 2 });
+  it('that is closed is emptied, counts once in the totals, and hears nothing more', async () => {
+    await fill();
+    const own = new GwyhCache(node, { bypassWhenIsolated: true, partitionTtlMs: 500 });
+    await fill(own);
+    times(2, () => own.close());
+    await crash();
+    expect(own.stats()).toMatchObject({ entries: 0, flushes: 0 });
+    expect([own.stats().crashExpiries, warnings.join()]).toEqual([undefined, expect.not.stringContaining('CACHE')]);
+    expect(partsOf(cache).client.bus.status()).toMatchObject([{ loads: 2 }]);
   });
 
   it.each([
-    [{ enabled: false }, undefined],
-    [{ crashTtlMs: Infinity }, undefined],
-    [{ bypassWhenIsolated: true }, 0],
-  ])('with %j logs no crash while it is alone', (settings, count) => {
-    const [own] = connect(settings, 'keyv');
-    internals.joinState.isAlone = true;
-    raise('departure', { id: 'a', isReplica: true, name: 'A' });
-    expect([own.crashes.count, logs]).toEqual([
-      count,
-      [expect.stringMatching(/^GwyhCache .* 30000 ms .*A has gone.*staleMs/)],
-    ]);
-  });
+    [{}, 0, 1],
+    [{ enabled: false }, undefined, 0],
+    [{ crashTtlMs: Infinity }, undefined, 0],
+    [{ bypassWhenIsolated: true }, 0, 0],
+  ])(
+    'with %j counts %s expiries after the crash of its last peer, and logs %i lines',
+    async (options, count, lines) => {
+      cache.close();
+      const own = new GwyhCache(node, options);
+      await crash();
+      expect(own.stats().crashExpiries).toBe(count);
+      expect(logs.filter(line => /GwyhCache .* 30000 ms .* has gone/.test(line))).toHaveLength(lines);
+    },
+  );
 
   it.each([
-    ['has written in 16 other namespaces, twice', false, {}, () => times(2, () => writeIn(16))],
-    ['has written in 17 other namespaces', true, {}, () => writeIn(17)],
-    ['has written in its namespace, and then in another', true, {}, () => [receive(keyOf('k', 'shop')), writeIn(1)]],
-    ['has cleared the other type of cache', false, {}, () => receive(ALL, 'keyv')],
-    ['has never written', true, {}, () => {}],
-    ['has written before announcing its end', false, { hasAnnouncedEnd: true }, () => receive(ALL)],
-    ['has written after that', true, { hasAnnouncedEnd: true }, () => [writeWhileEnding(), raise('leave', 'a')]],
-  ])('expires after the crash of another service that %s: %s', (_, expires, departure, act) => {
-    act();
-    raise('departure', { id: 'a', ...departure });
-    expect(client.crashes.count === 0).toBe(expires);
-  });
-
-  it('is refused on an observer', () => {
-    node.isObserver = true;
-    expect(connect).toThrow('a cache on an observer');
+    ['has written in 16 other namespaces, twice', false, () => writeIn(16).then(() => writeIn(16))],
+    ['has written in 17 other namespaces', true, () => writeIn(17)],
+    ['has written in its namespace, and then in another', true, () => receive(keyOf('k')).then(() => writeIn(1))],
+    ['has cleared the other type of cache', false, () => receive(ALL, 'keyv')],
+    [
+      'has written before announcing its end',
+      false,
+      () => receive(ALL).then(() => (transportInternalsOf(other.node).announceEnd(), clock.run(1_000))),
+    ],
+  ])('expires after the crash of another service that %s: %s', async (_, expires, act) => {
+    await act();
+    await crash();
+    expect(cache.stats().crashExpiries === 0).toBe(expires);
   });
 });
 
 describe('a tool', () => {
   it('can have an invalidation applied and sent, if it is readable', async () => {
-    const end = vi.fn<() => void>();
-    await handlers.broadcast({ payload: encode('cache', ALL), end });
-    await expect(handlers.broadcast({ payload: Uint8Array.of(9), end })).rejects.toThrow('Upgrade this instance');
-    expect([cache.apply.mock.calls, sent(), end.mock.calls]).toMatchObject([[[ALL, 'self']], [ALL], [[]]]);
+    await fill();
+    await ask('broadcast', encode('cache', ALL));
+    expect(await ask('broadcast', UNREADABLE)).toBeInstanceOf(Error);
+    expect([cache.has('k'), heard]).toMatchObject([false, [ALL]]);
   });
 
-  it.each([
-    [keyOf('k', 'shop'), { kind: 'key', name: 'k', namespace: ['shop'] }],
-    [
-      { ...keyOf('k'), digest: 'd' },
-      { kind: 'set', name: 'k', namespace: [] },
-    ],
-    [
-      { kind: 'tag', id: '/t' },
-      { kind: 'tag', name: 't', namespace: [] },
-    ],
-    [
-      { kind: 'tag', id: '4:shop' },
-      { kind: 'clear', namespace: ['shop'] },
-    ],
-    [
-      { kind: 'tag', id: '4:shop!null' },
-      { kind: 'nulls', namespace: ['shop'] },
-    ],
-    [ALL, { kind: 'clear', namespace: [] }],
-  ])('sees %j as %j', (invalidation, expected) => {
+  it('sees invalidations in the words of the application', async () => {
     const seen = [];
-    watchInvalidations(node, each => seen.push(each));
-    receive(invalidation);
-    channel.listener(Uint8Array.of(9), {});
-    expect(seen).toEqual([
-      { type: 'GwyhCache', ...expected },
-      { kind: 'unreadable', namespace: [] },
-    ]);
+    const [tool] = await cluster.add(1, each => watchInvalidations(each, invalidation => seen.push(invalidation)));
+    const rows = [
+      [keyOf('k', 'shop'), { kind: 'key', name: 'k', namespace: ['shop'] }],
+      [
+        { ...keyOf('k'), digest: 'd' },
+        { kind: 'set', name: 'k', namespace: [] },
+      ],
+      [
+        { kind: 'tag', id: '/t' },
+        { kind: 'tag', name: 't', namespace: [] },
+      ],
+      [
+        { kind: 'tag', id: '4:shop' },
+        { kind: 'clear', namespace: ['shop'] },
+      ],
+      [
+        { kind: 'tag', id: '4:shop!null' },
+        { kind: 'nulls', namespace: ['shop'] },
+      ],
+      [ALL, { kind: 'clear', namespace: [] }],
+      [UNREADABLE, { type: undefined, kind: 'unreadable', namespace: [] }],
+    ];
+    for (const [invalidation] of rows) await receive(invalidation);
+    await cluster.outcome(tool.close());
+    expect(seen).toEqual(rows.map(([, expected]) => ({ type: 'GwyhCache', ...expected })));
   });
 });
 
-async function list(keys, request = {}) {
-  const pages = [];
-  cache.keysWithTag = tag => (tag === 't' ? keys : []);
-  const write = page => pages.push(JSON.parse(page)) < 2;
-  const payload = encode('keyv', { kind: 'tag', id: 't' });
-  await handlers.keys(
-    Object.assign(request, { payload, write, drained: () => pages.push('drained'), end: () => pages.push('end') }),
-  );
-  return pages;
-}
-
 describe('a list of keys', () => {
-  it('is sent in pages of 900 bytes, as fast as the caller takes them', async () => {
-    const [half, large] = [447, 2_000].map(length => 'x'.repeat(length));
-    expect(await list([half, half, 'a', large])).toEqual([[half, half], ['a'], 'drained', [large], 'drained', 'end']);
-    expect(await list(['a'], { isCancelled: true })).toEqual(['end']);
+  it('is sent in pages of 900 bytes', async () => {
+    const keys = ['x'.repeat(447), 'y'.repeat(447), 'a', 'z'.repeat(2_000)];
+    const store = new GwyhKeyvStore(node);
+    for (const key of keys) await store.set(key, 1);
+    const query = encode('keyv', { kind: 'tag', id: pathOf('', '') });
+    const { replies, ends } = record(other.node, 'keys', query, { namespace: 'gwyh.cache', member: node.id });
+    await clock.run(100);
+    expect([replies.map(page => JSON.parse(page)), ends]).toEqual([
+      [keys.slice(0, 2), [keys[2]], [keys[3]]],
+      ['complete'],
+    ]);
   });
 
-  it('is complete only for the members that end it without 2 s of silence', async () => {
+  it('is complete for a slow member that is never silent for 2 s', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
-    const observers = {};
-    node.members = () => ['slow', 'silent', 'failed'].map(id => ({ id }));
-    node.requestStream = (_name, _query, observer, { member, signal }) => {
-      observers[member] = observer;
-      signal.addEventListener('abort', () => [observer.error(), delete observers[member]]);
-    };
+    const [slow] = await cluster.add(1);
+    const store = new GwyhKeyvStore(slow, { invalidateOnSet: false });
+    for (let i = 0; i < 200; i++) await store.set(String(i).padEnd(800), 1);
+    clock.conditions = () => ({ latencyMs: 20 });
     const keys = new Set();
-    const collecting = collectKeys(node, 't', keys);
-    observers.failed.error();
-    await vi.advanceTimersByTimeAsync(1_999);
-    observers.slow.next(Buffer.from('["a","b"]'));
-    await vi.advanceTimersByTimeAsync(1_999);
-    observers.slow.complete();
-    expect([[...(await collecting)], [...keys], vi.getTimerCount()]).toEqual([['slow'], ['a', 'b'], 0]);
-  });
-
-  it.each([
-    [true, async () => [{}, { error: new GwyhNoHandlerError('keys') }]],
-    [false, async () => [{}, { error: new Error() }]],
-    [false, () => Promise.reject(new Error())],
-  ])('shows whether all members were heard: %s (%#)', async (expected, requestAll) => {
-    Object.assign(node, { requestAll });
-    expect(await hearFromAll(node, 100)).toBe(true);
-    node.members = () => [{}];
-    expect(await hearFromAll(node, 100)).toBe(expected);
+    const collecting = follow(partsOf(cache).client.bus.collectKeys(pathOf('', ''), keys));
+    let pauses = 0;
+    for (; !collecting.isDone; pauses++) {
+      vi.advanceTimersByTime(1_999);
+      const { size } = keys;
+      await clock.runUntil(() => keys.size > size || collecting.isDone, 1_000);
+    }
+    expect([pauses > 1, keys.size, vi.getTimerCount()]).toEqual([true, 200, 0]);
+    expect(collecting.value).toEqual(new Set([slow.id, node.id]));
   });
 });

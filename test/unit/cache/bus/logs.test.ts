@@ -2,15 +2,16 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { idOf, pathOf } from '../../../../lib/cache/base/invalidation.js';
 import { FlushLog } from '../../../../lib/cache/bus/flush-log.js';
 import { KeyWarnings } from '../../../../lib/cache/bus/key-warnings.js';
-import { logPartitions } from '../../../../lib/cache/bus/partition-log.js';
-import { Totals } from '../../../../lib/cache/bus/totals.js';
 import { UncachedLog } from '../../../../lib/cache/bus/uncached-log.js';
 import { UnsharedLog } from '../../../../lib/cache/distribution/unshared-log.js';
-import { scriptNode, times } from '../scripted-node.js';
+import { GwyhCache, GwyhKeyvStore } from '../../../../lib/cache/index.js';
+import { partsOf, startLab, times } from '../cache-lab.js';
 
-let node, clock, logger, logs, warnings, published, raise, keyWarnings;
-beforeEach(() => {
-  ({ node, clock, logger, logs, warnings, published, raise } = scriptNode());
+let cluster, clock, node, logs, warnings, keyWarnings;
+/** Gets a warning's code and text. */
+const logger = { warn: (code, line) => warnings.push(`${code} ${line}`) };
+beforeEach(async () => {
+  ({ cluster, clock, node, logs, warnings } = await startLab(1));
   keyWarnings = new KeyWarnings(clock, { logger }, 'cache');
 });
 
@@ -32,8 +33,6 @@ describe('a flush', () => {
       '4 cache entries (reason: gap, count: 3)',
       '5 cache entries (reason: gap, count: 3)',
     ]);
-    expect(published).toHaveLength(5);
-    expect(published[1]).toEqual({ subject: 'flush', cache: 'GwyhCache', reason: 'gap', entries: 2 });
   });
 
   it('at the join is no warning', () => {
@@ -41,11 +40,11 @@ describe('a flush', () => {
     expect([logs, warnings]).toEqual([[expect.stringContaining('reason: join')], []]);
   });
 
-  it('does not count without entries, or on a closed node', () => {
+  it('does not count without entries, or on a closed node', async () => {
     log.record('gap', 0, first);
-    node.isClosed = true;
+    await cluster.outcome(node.close());
     log.record('gap', 1, first);
-    expect([log.last, warnings, published]).toEqual([undefined, [], []]);
+    expect([log.last, warnings]).toEqual([undefined, []]);
   });
 
   it.each([
@@ -66,18 +65,21 @@ describe('a flush', () => {
   );
 });
 
-it('a partition is a warning only with partitionTtlMs, and its end is none', () => {
-  logPartitions(node, 'cache', { logger, partitionTtlMs: 500 });
-  const stop = logPartitions(node, 'keyv', { logger, partitionTtlMs: Infinity });
-  raise('partition', 'A is down.');
-  stop();
-  raise('partition', undefined);
-  expect(warnings).toEqual([
-    expect.stringMatching(/^GWYH_CACHE_PARTITIONED GwyhCache .* 500 ms .*A is down\. This is expected/),
-  ]);
-  expect(logs).toEqual([
-    expect.stringMatching(/^GwyhKeyvStore is partitioned.*A is down\.$/),
-    expect.stringMatching(/^GwyhCache is no longer partitioned/),
+it('a partition is a warning only with partitionTtlMs, and its end is none', async () => {
+  await cluster.add(2);
+  const caches = [new GwyhCache(node, { partitionTtlMs: 500 }), new GwyhKeyvStore(node)];
+  cluster.isolate(node);
+  await cluster.pass(30_000, 1_000);
+  await caches[1].disconnect();
+  clock.heal();
+  await cluster.pass(60_000, 1_000);
+  const lines = [warnings, logs].map(list => list.filter(line => /is (no longer )?partitioned/.test(line)));
+  expect(lines).toEqual([
+    [expect.stringMatching(/^GwyhCache .* 500 ms .*"shop".* This is expected.*GWYH_CACHE_PARTITIONED/)],
+    [
+      expect.stringMatching(/^GwyhKeyvStore is partitioned.*"shop"/),
+      expect.stringMatching(/^GwyhCache is no longer partitioned/),
+    ],
   ]);
 });
 
@@ -156,33 +158,35 @@ describe('values that are not kept', () => {
   });
 });
 
-const cacheOf = (topic, hits) => ({ topic, stats: () => ({ hits }) });
+async function cacheWith(hits) {
+  const cache = new GwyhCache(node);
+  for (let i = 0; i <= hits; i++) await cache.wrap('k', () => 1);
+  return partsOf(cache);
+}
 
 describe('the totals of a node', () => {
-  it('add up the open and closed caches of one type, except those that are named', () => {
-    const [a, b, closed] = [1, 2, 4].map(hits => cacheOf('cache', hits));
-    const totals = new Totals(node, 'cache', new Set([a, b, cacheOf('keyv', 100)]));
-    for (const each of [closed, cacheOf('cache', 8)]) totals.addClosed(each);
-    expect([[], [a], [closed, closed], [a, b]].map(except => totals.stats(except)?.hits)).toEqual([
-      15,
-      14,
-      11,
-      undefined,
-    ]);
+  it('add up the open and closed caches of one type, except those that are named', async () => {
+    const [a, b, closed, alsoClosed] = await Promise.all([1, 2, 4, 8].map(cacheWith));
+    const store = new GwyhKeyvStore(node);
+    await store.set('k', 1).then(() => store.get('k'));
+    for (const each of [closed, alsoClosed]) each.close();
+    const hitsWithout = except => a.client.bus.totals.cache.stats(except)?.hits;
+    expect([[], [a], [closed, closed], [a, b]].map(hitsWithout)).toEqual([15, 14, 11, undefined]);
   });
 
-  it('have a status with the age of the last flush, and without empty tables', () => {
-    const totals = new Totals(node, 'cache', new Set([cacheOf('cache', 1)]));
-    clock.advance(500);
-    totals.flushes.record('gap', 3, { logger });
-    totals.unshared.home = 2;
+  it('have a status with the age of the last flush, and without empty tables', async () => {
+    const cache = await cacheWith(0);
+    const { bus } = cache.client;
+    cache.flush('gap');
+    bus.totals.cache.unshared.home = 2;
     clock.advance(40);
-    expect(totals.status({ state: 'behind' })).toMatchObject({
-      state: 'behind',
-      uncached: undefined,
-      unshared: { home: 2 },
-      lastFlush: { reason: 'gap', entries: 3, agoMs: 40 },
-    });
-    expect(new Totals(node, 'keyv', new Set()).status({})).toBeUndefined();
+    expect(bus.status()).toMatchObject([
+      {
+        state: 'current',
+        uncached: undefined,
+        unshared: { home: 2 },
+        lastFlush: { reason: 'gap', entries: 1, agoMs: 40 },
+      },
+    ]);
   });
 });

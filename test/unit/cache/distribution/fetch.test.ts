@@ -1,151 +1,130 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Fetch } from '../../../../lib/cache/distribution/fetch.js';
-import { decodePacket } from '../../../../lib/cache/distribution/messages.js';
 import { GwyhCache } from '../../../../lib/cache/index.js';
 import { KEYS, startFleet } from '../../../support/nodes/cache-fleet.js';
-import { scriptNode } from '../scripted-node.js';
-
-const HEADER = { own: [['own'], 0, 0, 0], inherited: [[['inner'], -30, 0, 0]], loadedMs: 0, freshUntilMs: 900 };
-const VALUE = { type: 'value', age: { nodeMs: 40, processMs: 40 }, header: HEADER };
-const [PENDING, GRANTED] = [{ type: 'pending' }, { type: 'granted', lease: 7 }];
-const SINCE = { sequence: 3 };
-
-const inner = tag => ({ tags: [tag], startedAt: 0, handlerStartedAt: 0, sourceLagMs: 0 });
-const tagsOf = count => Array.from({ length: count }, (_, i) => `t${i}`);
+import { partsOf, times } from '../cache-lab.js';
 
 describe('a miss', () => {
-  let clock, parts, client, answers, asked, told, reasons;
-  beforeEach(() => {
-    const scripted = scriptNode();
-    ({ clock } = scripted);
-    clock.advance(1_000);
-    [asked, told, reasons] = [[], [], []];
-    /** Each answer takes 50 ms. The last one is repeated. */
-    const ask = async (_home, { maxAgeMs }) => {
-      asked.push(maxAgeMs);
-      clock.advance(50);
-      const message = answers.length > 1 ? answers.shift() : answers[0];
-      return message && { message };
-    };
-    client = { freshness: { isBehind: false }, whenInputHandled() {}, flushIfThawed: vi.fn<() => void>() };
-    parts = {
-      cache: { node: scripted.node, client },
-      homes: { ask, askInRace: ask, tell: (_home, payload) => told.push(decodePacket(payload).message) },
-      codec: { decode: () => 'value', encode: () => ({ body: Buffer.from('v'), fingerprint: 'f' }) },
-      maxOfferBytes: 1_000,
-      validity: { earliestStart: (_tags, miss) => miss.nodeAt - 500, judge: () => ({ expiresAt: 9 }) },
-      unshared: { record: (reason, _key, obstacle) => reasons.push(obstacle ? `${reason}: ${obstacle}` : reason) },
-      localIds: new Map(),
-    };
-  });
-
-  async function miss(list, loadTimeoutMs = Infinity) {
-    answers = [...list];
-    const fetch = new Fetch(
-      parts,
-      { id: '/k', tags: [], settings: { loadTimeoutMs, ttlMs: 1e6, sourceLagMs: 0 } },
-      'home',
+  /** The third replica is the home of `key`. */
+  let cluster, slowly, time, key, reader, loader, home, request, unshared;
+  async function start(options = {}, nodeOptions = {}) {
+    const fleet = await startFleet(
+      { commitLagMs: 0, ...options },
+      times(3, () => nodeOptions),
     );
-    return { fetch, outcome: await fetch.run(SINCE) };
+    ({ cluster, slowly, time } = fleet);
+    [reader, loader] = fleet.caches;
+    home = cluster.instances[2];
+    const { distribution, client } = partsOf(reader);
+    key = KEYS.find(each => distribution.replicas.findHome(`/${each}`) === home.node.id);
+    request = vi.spyOn(cluster.nodes[0], 'request');
+    ({ unshared } = client.bus.totals.cache);
   }
-  const refuse = () => (parts.validity.judge = () => undefined);
+  beforeEach(() => start());
 
-  it('gets a value that is as old as its oldest load', async () => {
-    const start = clock.now();
-    const { outcome } = await miss([PENDING, VALUE]);
-    const since = { sequence: 3, at: start + 50 - 40 - 30 };
-    expect(outcome).toMatchObject({ value: 'value', tags: ['own', 'inner'], ownTagCount: 1, expiresAt: 9, since });
-    expect([asked, reasons, client.flushIfThawed.mock.calls.length]).toEqual([[500, 550], [], 1]);
+  const read = (options = {}, load = () => 'own') => cluster.outcome(reader.wrap(key, load, options));
+  async function loadElsewhere(load = () => 'other', options = {}) {
+    loader.wrap(key, load, options).catch(() => undefined);
+    await cluster.network.run(20);
+  }
+  const fallBehind = () => partsOf(reader).client.freshness.opened({});
+
+  it('gets a value that is as old as its oldest load, and has its tags', async () => {
+    await loader.wrap('inner', () => 1, { tags: ['inner'], distribute: false });
+    await cluster.network.run(500);
+    await loadElsewhere(() => loader.wrap('inner', () => 2), { tags: ['own'] });
+    expect(await read()).toBe(1);
+    const { since, tags } = partsOf(reader).inspect(`/${key}`);
+    expect([cluster.network.now() - since.at, tags]).toEqual([expect.closeTo(525, -1.3), ['/own', '/inner']]);
   });
 
   it.each([
-    ['the home is silent', 'home', [500], [undefined], () => undefined],
-    ['the home declines', 'not-stored', [500], [{ type: 'declined' }], () => undefined],
-    ['it refuses a value, and one from after the miss', 'too-old', [500, 50], [VALUE], refuse],
-    ['the cache is behind', 'too-old', [], [VALUE], () => (client.freshness.isBehind = true)],
+    ['the home is silent', 'home', () => home.stall()],
+    ['the other load fails', 'not-stored', () => loadElsewhere(() => cluster.sleep(200).then(() => JSON.parse('{')))],
+    ['the cache is behind', 'too-old', () => loadElsewhere().then(fallBehind)],
     [
-      'the answer shows a gap',
+      'a gap opens while it waits',
       'too-old',
-      [500],
-      [VALUE],
-      () => (client.whenInputHandled = () => (client.freshness.isBehind = true)),
+      () => loadElsewhere(() => cluster.sleep(200).then(fallBehind).then(String)),
     ],
-    [
-      'it cannot read the value',
-      expect.stringMatching(/^class: .*deploy/),
-      [500],
-      [VALUE],
-      () => (parts.codec.decode = () => undefined),
-    ],
-  ])('loads for itself if %s', async (_, reason, ages, list, act) => {
-    act();
-    const { fetch, outcome } = await miss(list, 1_000);
-    expect([outcome, fetch.isRacing]).toEqual([undefined, false]);
-    fetch.offer('own');
-    fetch.release();
-    expect([reasons, asked, told, parts.localIds.size]).toEqual([[reason], ages, [], 0]);
+  ])('loads for itself if %s, and offers nothing', async (_, reason, act) => {
+    await act();
+    expect([await read({ loadTimeoutMs: 1_000 }), unshared]).toEqual(['own', { [reason]: 1 }]);
+    expect(request.mock.calls.filter(([, payload]) => Buffer.from(payload).includes('offer'))).toEqual([]);
+  });
+
+  it('refuses a value whose tag it has invalidated, and then shares its own', async () => {
+    await loadElsewhere(() => loader.wrap('inner', () => 'other', { tags: ['t'], distribute: false }));
+    await reader.invalidateTag('t');
+    expect([await read(), unshared]).toEqual(['own', {}]);
+    await cluster.network.run(20);
+    expect(await cluster.outcome(loader.wrap(key, () => 'again'))).toBe('own');
+  });
+
+  it('refuses a value that has outlived partitionTtlMs', async () => {
+    await start({ partitionTtlMs: 1_000, crashTtlMs: Infinity });
+    const [fourth] = await cluster.add(1);
+    cluster.isolate(fourth);
+    await cluster.until(() => partsOf(reader).client.freshness.report().state === 'partitioned');
+    await loader.wrap('inner', () => 'other', { distribute: false });
+    await cluster.network.run(800);
+    await loadElsewhere(() => loader.wrap('inner', () => 'unused'));
+    await cluster.network.run(300);
+    expect(await read()).toBe('own');
   });
 
   it.each([
-    [Infinity, [PENDING], 100, false],
-    [1_000, [PENDING], 10, true],
-    [100, [undefined], 1, true],
-  ])('with a timeout of %d ms waits for half of it, and at most 5 s', async (timeoutMs, list, questions, isRacing) => {
-    const { fetch } = await miss(list, timeoutMs);
-    expect([reasons, asked.length, fetch.isRacing]).toEqual([['slow-load'], questions, isRacing]);
+    [Infinity, 5_000],
+    [1_000, 500],
+  ])('with a timeout of %d ms waits for %i ms', async (loadTimeoutMs, ms) => {
+    await loadElsewhere(slowly(9_000, 'other'));
+    expect(await time(reader.wrap(key, () => 'own', { loadTimeoutMs }))).toEqual({
+      value: 'own',
+      ms: expect.closeTo(ms, -1),
+    });
+    await cluster.network.run(300);
+    request.mockClear();
+    await cluster.network.run(1_000);
+    expect([unshared, request.mock.calls]).toEqual([{ 'slow-load': 1 }, []]);
   });
 
   it.each([
-    ['a value comes', 'value', 2, [PENDING, VALUE], () => undefined],
-    ['the value is refused', undefined, 1, [VALUE], refuse],
-    ['the home declines', undefined, 1, [{ type: 'declined' }], () => undefined],
-    ['its own load has ended', undefined, 1, [VALUE], fetch => fetch.release()],
-    ['its own load has ended without news', undefined, 1, [PENDING], fetch => fetch.release()],
-    ['a minute has passed since the miss', undefined, 1_199, [PENDING], () => undefined],
-  ])('races until %s', async (_, value, questions, list, act) => {
-    const { fetch } = await miss([PENDING], 100);
-    answers = [...list];
-    const racing = fetch.race(SINCE);
-    act(fetch);
-    const outcome = await racing;
-    expect([outcome && outcome.value, typeof outcome, asked.length - 1]).toEqual([
-      value,
-      value ? 'object' : 'undefined',
-      questions,
-    ]);
+    ['fails', 6_000, 'own', () => JSON.parse('{')],
+    ['ends within a minute', 59_000, 'other', () => 'other'],
+    ['ends after a minute', 61_000, 'own', () => 'other'],
+  ])('races with another load that %s', async (_, ms, expected, end) => {
+    await loadElsewhere(() => cluster.sleep(ms).then(end));
+    expect(await read({ loadTimeoutMs: 100_000 }, slowly(ms, 'own'))).toBe(expected);
   });
 
-  function offer(fetch, tags = [], oldestAt = Infinity) {
-    fetch.offer('own', { tags, ownTagCount: 0, bases: [{}, ...tags.map(inner)] }, { oldestAt });
-    fetch.release();
-    clock.advance(1_000);
-  }
-
-  describe('with a lease', () => {
-    it.each([
-      [2, 2],
-      [60, 1],
-    ])('offers its value once, and %i inner loads with %i ages', async (count, ages) => {
-      offer((await miss([GRANTED])).fetch, tagsOf(count), 0);
-      expect(told).toMatchObject([{ type: 'offer', lease: 7, header: { fingerprint: 'f' } }]);
-      expect([told[0].header.inherited.length, reasons]).toEqual([ages, []]);
-    });
-
-    it.each([
-      ['not-stored', fetch => fetch.release()],
-      ['size', fetch => offer(fetch, tagsOf(300))],
-      ['too-old', fetch => [refuse(), offer(fetch, [], 0)]],
-      ['class: Odd.', fetch => [(parts.codec.encode = () => ({ reason: 'class', obstacle: 'Odd.' })), offer(fetch)]],
-    ])('releases it for the reason %s, and asks for that key again only after a load to share', async (reason, act) => {
-      const { fetch } = await miss([GRANTED]);
-      act(fetch);
-      fetch.release();
-      expect([told, reasons]).toEqual([[{ type: 'release', id: '/k', lease: 7 }], [reason]]);
-      parts.codec.encode = () => ({ body: Buffer.from('v') });
-      offer((await miss([GRANTED])).fetch);
-      expect([asked.length, told.length, parts.localIds.size]).toEqual([1, 1, 0]);
-    });
+  it('gives all inner loads one age if their own would not fit the offer', async () => {
+    await start({}, { maxMessageBytes: 1_024 });
+    const keys = times(60, String);
+    const readRows = () => keys.map(row => loader.wrap(row, () => 1, { distribute: false }));
+    await loadElsewhere(() => Promise.all(readRows()).then(() => 'other'));
+    expect(await read()).toBe('other');
   });
+
+  it.each([
+    ['not-stored', () => undefined, {}],
+    ['size', () => 'own', { tags: times(300, i => `tag ${i}`) }],
+    ['class', () => new URL('http://shop.test'), { copy: false }],
+  ])(
+    'releases its lease for the reason %s, and asks again only after a load to share',
+    async (reason, load, options) => {
+      await start({}, { maxMessageBytes: 1_024 });
+      await read(options, load);
+      expect(unshared).toEqual({ [reason]: 1 });
+      expect((await time(loader.wrap(key, () => 'other'))).ms).toBeLessThan(50);
+      const requests = [];
+      for (let i = 0; i < 2; i++) {
+        await reader.invalidate(key);
+        request.mockClear();
+        await read();
+        requests.push(request.mock.calls.length);
+      }
+      expect(requests).toEqual([0, 2]);
+    },
+  );
 });
 
 it('a second cache of a node shares nothing', async () => {

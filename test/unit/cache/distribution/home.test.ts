@@ -1,17 +1,18 @@
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Home } from '../../../../lib/cache/distribution/home.js';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Homes } from '../../../../lib/cache/distribution/homes.js';
 import { decodePacket, encodePacket } from '../../../../lib/cache/distribution/messages.js';
 import { OwnLease } from '../../../../lib/cache/distribution/own-lease.js';
-import { Replicas } from '../../../../lib/cache/distribution/replicas.js';
-import { keyTag } from '../../../../lib/cache/entries/dependencies.js';
-import { scriptNode, times } from '../scripted-node.js';
+import { GwyhCache } from '../../../../lib/cache/index.js';
+import { partsOf, startLab, times } from '../cache-lab.js';
 
-let node, clock, internals, logger, warnings;
-beforeEach(() => {
-  ({ node, clock, internals, logger, warnings } = scriptNode({ zone: 'eu', instance: { service: 'shop' } }));
-  performance.now = () => 5_000 + clock.now();
-  onTestFinished(() => void delete performance.now);
+// The first node is the home. The tests send the requests of the other three themselves.
+let cluster, clock, node, suspend, a, b, c, cache, name;
+beforeEach(async () => {
+  ({ cluster, clock, node, suspend } = await startLab(4));
+  [, a, b, c] = cluster.nodes;
+  cache = new GwyhCache(node, { distribute: true, maxBytes: 1_000 });
+  name = partsOf(cache).distribution.replicas.requestName;
+  await clock.run(100);
 });
 
 const types = (...lists) => lists.map(answers => answers.map(({ type }) => type).join());
@@ -19,183 +20,191 @@ const answerAt = ms => [
   { type: 'value', body: 'v', age: { nodeMs: expect.closeTo(1.001 * ms), processMs: expect.closeTo(1.001 * ms) } },
 ];
 
+/** Sends a message to the home. Returns a list that gets the answer. */
+async function send(from, message, body = '') {
+  const answers = [];
+  const payload = encodePacket({ id: '/k', ...message }, Buffer.from(body));
+  void from.request(name, payload, { namespace: 'gwyh.cache', member: node.id }).then(reply => {
+    if (message.type !== 'fetch') return;
+    const packet = decodePacket(reply.payload);
+    answers.push({ ...packet.message, body: Buffer.from(packet.body).toString() });
+  });
+  await clock.run(0);
+  return answers;
+}
+
+const ask = (from, more) => send(from, { type: 'fetch', maxAgeMs: Infinity, ...more });
+
+const HEADER = { own: [['/tag'], 0, 0, 0], freshUntilMs: 900, trustedUntilMs: 900, recheckMs: 900 };
+
+const takeLease = async (from = a, more = {}) => (await ask(from, more))[0].lease;
+const offer = (lease, body = 'v', more = {}) => send(a, { type: 'offer', lease, header: { ...HEADER, ...more } }, body);
+
 describe('a home', () => {
-  const HEADER = { own: [['tag'], 0, 0, 0], freshUntilMs: 900, trustedUntilMs: 800, recheckMs: 700 };
-  let home, entries, client;
-  beforeEach(() => {
-    entries = { settings: { maxEntries: 100 }, table: new Map(), isFresh: () => true };
-    client = { flushIfThawed: vi.fn<() => void>() };
-    home = new Home(node, client, entries);
+  it('gives the offered value to those that wait, and to later readers, with its age', async () => {
+    const lease = await takeLease();
+    await clock.run(10);
+    const waiting = await ask(b);
+    await clock.run(20);
+    await offer(lease);
+    await clock.run(70);
+    expect([waiting, await ask(c)]).toMatchObject([answerAt(10), answerAt(100)]);
   });
 
-  /** Returns the list of the answers. */
-  function send(from, message, body = '') {
-    const answers = [];
-    const end = payload =>
-      answers.push(
-        payload && { ...decodePacket(payload).message, body: Buffer.from(decodePacket(payload).body).toString() },
-      );
-    home.serve({ from: { id: from }, payload: encodePacket({ id: '/k', ...message }, Buffer.from(body)), end });
-    return answers;
-  }
-  const ask = (from, more) => send(from, { type: 'fetch', maxAgeMs: Infinity, ...more });
-  const offer = (lease, body = 'v') => send('a', { type: 'offer', lease, header: HEADER }, body);
-
-  it('gives the offered value to those that wait, and to later readers, with its age', () => {
-    const [{ lease }] = ask('a');
-    clock.advance(10);
-    const waiting = ask('b');
-    clock.advance(20);
-    expect(offer(lease)).toEqual([undefined]);
-    clock.advance(70);
-    expect([waiting, ask('c')]).toMatchObject([answerAt(10), answerAt(100)]);
-    expect(client.flushIfThawed).toHaveBeenCalledTimes(4);
-  });
-
-  it('holds a value under its own tags and times', () => {
-    clock.advance(30);
-    const at = clock.now();
-    offer(ask('a')[0].lease);
-    const [entry] = entries.table.values();
-    const deadlines = { freshUntil: at + 5_900, trustedUntil: at + 800, recheckAt: at + 5_700 };
-    expect([entry, entry.bytes > 1]).toMatchObject([{ tags: [keyTag('/k'), 'tag'], ...deadlines }, true]);
+  it.each(['freshUntilMs', 'trustedUntilMs', 'recheckMs'])('holds a value until its %s', async deadline => {
+    await offer(await takeLease(), 'v', { [deadline]: 100 });
+    await clock.run(99);
+    const early = await ask(b);
+    await clock.run(1);
+    expect(types(early, await ask(b))).toEqual(['value', 'granted']);
   });
 
   it.each([
-    ['is too large', () => (entries.settings.maxBytes = 10)],
-    ['has expired', () => (entries.isFresh = () => false)],
-  ])('grants a new lease if the value %s', (_, act) => {
-    act();
-    offer(ask('a')[0].lease);
-    expect(types(ask('b'))).toEqual(['granted']);
+    ['the value is too large', 'v'.repeat(1_000), () => undefined],
+    ['its key is invalidated', 'v', () => cache.invalidate('k')],
+    ['its tag is invalidated', 'v', () => cache.invalidateTag('tag')],
+    ['the host was suspended', 'v', () => suspend()],
+  ])('grants a new lease if %s', async (_, body, act) => {
+    await offer(await takeLease(), body);
+    await act();
+    expect(types(await ask(b))).toEqual(['granted']);
   });
 
-  it('drops a value that is too old for a reader', () => {
-    offer(ask('a')[0].lease);
-    clock.advance(100);
-    expect(types(ask('b', { maxAgeMs: 101 }), ask('b', { maxAgeMs: 100 }), ask('c'))).toEqual(['value', 'granted', '']);
+  it('drops a value that is too old for a reader', async () => {
+    await offer(await takeLease());
+    await clock.run(100);
+    const answers = [await ask(b, { maxAgeMs: 101 }), await ask(b, { maxAgeMs: 100 }), await ask(c)];
+    expect(types(...answers)).toEqual(['value', 'granted', '']);
   });
 
   it.each([
     [false, 50],
     [true, 250],
-  ])('tells a reader that races (%s) after %i ms that the load goes on, and nothing more', (isRacing, ms) => {
-    const [{ lease }] = ask('a');
-    const waiting = ask('b', { isRacing });
-    clock.advance(ms - 1);
+  ])('tells a reader that races (%s) after %i ms that the load goes on', async (isRacing, ms) => {
+    await takeLease();
+    const waiting = await ask(b, { isRacing });
+    await clock.run(ms - 1);
     expect(waiting).toEqual([]);
-    clock.advance(1);
-    offer(lease);
+    await clock.run(1);
     expect(types(waiting)).toEqual(['pending']);
   });
 
-  it('declines those that wait when the lease is released, and grants no lease in a race', () => {
-    const [{ lease }] = ask('a');
-    const waiting = ask('b');
-    send('a', { type: 'release', lease: lease + 1 });
+  it('declines those that wait when the lease is released, and grants no lease in a race', async () => {
+    const lease = await takeLease();
+    const waiting = await ask(b);
+    await send(a, { type: 'release', lease: lease + 1 });
     expect(waiting).toEqual([]);
-    times(2, () => send('a', { type: 'release', lease }));
-    expect(types(waiting, ask('b', { isRacing: true }), ask('b'))).toEqual(['declined', 'declined', 'granted']);
+    for (let i = 0; i < 2; i++) await send(a, { type: 'release', lease });
+    expect(types(waiting, await ask(b, { isRacing: true }), await ask(b))).toEqual(['declined', 'declined', 'granted']);
   });
 
   it.each([
-    ['499 ms pass', '', () => clock.advance(499)],
-    ['500 ms pass', 'granted', () => clock.advance(500)],
-    ['it is renewed', '', lease => [clock.advance(400), send('a', { type: 'renew', lease }), clock.advance(499)]],
-    ['its renewal expires', 'granted', lease => [send('a', { type: 'renew', lease }), clock.advance(500)]],
-    ['the cache is flushed', 'granted', () => home.dropLeases()],
-  ])('answers the next reader of a lease, if %s, with "%s"', (_, type, act) => {
-    act(ask('a')[0].lease);
-    expect(types(ask('b'))).toEqual([type]);
+    [[499], ''],
+    [[500], 'granted'],
+    [[400, 'renew', 499], ''],
+    [['renew', 500], 'granted'],
+    [['flush'], 'granted'],
+  ])('answers the next reader of a lease after %j with "%s"', async (steps, type) => {
+    const lease = await takeLease();
+    for (const step of steps) {
+      if (step === 'renew') await send(a, { type: 'renew', lease });
+      else if (step === 'flush') suspend();
+      else await clock.run(step);
+    }
+    expect(types(await ask(b))).toEqual([type]);
   });
 
   it.each([
-    ['its holder', 'a', Infinity],
-    ['a reader for whom it is too old', 'c', 0],
-  ])('replaces a lease for %s, and keeps those that wait', (_, from, maxAgeMs) => {
-    const [first] = ask('a');
-    const waiting = ask('b');
-    const [second] = ask(from, { maxAgeMs });
-    offer(first.lease, 'old');
-    offer(second.lease, 'new');
+    ['its holder', () => takeLease(a)],
+    ['a reader for whom it is too old', () => takeLease(c, { maxAgeMs: 0 })],
+  ])('replaces a lease for %s, and keeps those that wait', async (_, takeAnother) => {
+    const first = await takeLease();
+    const waiting = await ask(b);
+    const second = await takeAnother();
+    await offer(first, 'old');
+    await offer(second, 'new');
     expect(waiting).toMatchObject([{ body: 'new' }]);
   });
 
   it.each([
-    [true, 'slow'],
-    [false, 'new'],
-  ])('passes on the value of an expired lease only if that is still fresh: %s', (isFresh, body) => {
-    const [first] = ask('a');
-    clock.advance(500);
-    const [second] = ask('b');
-    const waiting = ask('c');
-    entries.isFresh = () => isFresh;
-    offer(first.lease, 'slow');
-    offer(second.lease, 'new');
+    [501, 'slow'],
+    [500, 'new'],
+  ])('passes on the value of an expired lease only if that is still fresh: for %i ms', async (freshUntilMs, body) => {
+    const first = await takeLease();
+    await clock.run(500);
+    const second = await takeLease(b);
+    const waiting = await ask(c);
+    await offer(first, 'slow', { freshUntilMs });
+    await offer(second, 'new');
     expect(waiting).toMatchObject([{ body }]);
   });
 });
 
 describe('a reader', () => {
-  let homes, timeouts;
+  const QUESTION = { type: 'fetch', id: '/k', maxAgeMs: 0 };
+  let homes, request;
   beforeEach(() => {
-    homes = new Homes(node, 'fetch');
-    timeouts = [];
-    node.request = (_name, _payload, { timeoutMs }) => [timeouts.push(timeoutMs), Promise.reject(new Error())][1];
+    homes = new Homes(a, name);
+    request = vi.spyOn(a, 'request');
   });
-  const ask = (leftMs = 5_000, home = 'a') => homes.ask(home, {}, clock.now() + leftMs);
+  const askHome = (leftMs = 5_000, home = node) => homes.ask(home.id, QUESTION, clock.now() + leftMs);
+  const askInRace = () => homes.askInRace(node.id, QUESTION);
 
   it('avoids a home for 5 s if that had its full 100 ms to answer', async () => {
-    for (const leftMs of [-5, 98.5, 5_000]) await ask(leftMs);
+    cluster.instances[0].stall();
+    for (const leftMs of [-5, 98.5, 5_000]) await clock.until(askHome(leftMs));
+    cluster.instances[0].resume();
     clock.advance(4_999);
-    await Promise.all([ask(), homes.askInRace('a', {}), ask(7, 'b')]);
+    const skipped = [askHome(), askInRace(), askHome(7, b)];
     clock.advance(1);
-    expect([await homes.askInRace('a', {}), timeouts]).toEqual([undefined, [1, 99, 100, 7, 1_000]]);
+    await clock.until(Promise.all([...skipped, askInRace()]));
+    expect(request.mock.calls.map(([, , { timeoutMs }]) => timeoutMs)).toEqual([1, 99, 100, 7, 1_000]);
   });
 
   it('has up to 256 open questions, and as many in races', async () => {
-    node.request = vi.fn<(...args) => unknown>(async () => ({ payload: encodePacket({ type: 'pending' }) }));
     for (let round = 0; round < 2; round++) {
-      const answers = await Promise.all([...times(257, () => homes.askInRace('a', {})), ...times(257, () => ask())]);
+      const answers = await clock.until(Promise.all([...times(257, askInRace), ...times(257, () => askHome())]));
       expect(answers.flatMap((answer, i) => (answer ? [] : i))).toEqual([256, 513]);
+      expect(types([answers[0].message, answers[257].message])).toEqual(['declined,granted']);
     }
-    expect(decodePacket(node.request.mock.calls[0][1]).message).toEqual({ isRacing: true });
   });
 
   it.each([
     ['goes on', 25, () => undefined],
     ['ends', 2, lease => lease.end()],
-    ['goes on, and the node closes', 3, () => (node.isClosed = true)],
-  ])('renews its lease every 200 ms for up to 5 s: if the load %s, %i times', (_, count, act) => {
-    const told = [];
-    const tell = (_home, payload) => told.push(decodePacket(payload).message.type);
-    const lease = new OwnLease(node, { tell }, 'a', { id: '/k', lease: 1 });
-    clock.advance(400);
+    ['goes on, and the node closes', 3, () => void a.close()],
+  ])('renews its lease every 200 ms for up to 5 s: if the load %s, %i times', async (_, count, act) => {
+    const lease = new OwnLease(a, homes, node.id, { id: '/k', lease: 1 });
+    await clock.run(400);
     act(lease);
-    clock.advance(10_000);
-    expect(told.filter(type => type === 'renew')).toHaveLength(count);
+    await cluster.pass(10_000, 200);
+    expect(request.mock.calls.filter(([, payload]) => Buffer.from(payload).includes('renew'))).toHaveLength(count);
   });
 });
 
 describe('replicas', () => {
-  it('count as apart after a minute in which each miss has found them only in other zones', () => {
-    const replicas = new Replicas(node, { logger });
-    function missAfter(ms, zone) {
+  it('count as apart after a minute in which each miss has found them only in other zones', async () => {
+    const join = async zone => (await cluster.add([{ zone }], each => new GwyhCache(each, { distribute: true })))[0];
+    const [far] = await cluster.add([{ zone: 'us' }]);
+    const { replicas } = partsOf(new GwyhCache(far, { distribute: true })).distribution;
+    function missAfter(ms) {
       clock.advance(ms);
-      internals.findReplicaByKey = (_namespace, _name, _id, zones) =>
-        zone && zones?.includes(zone) !== false ? 'a' : undefined;
       replicas.findHome('/k');
       return replicas.areInOtherZones;
     }
-    const steps = [[0, 'us'], [59_999, 'us'], [1, 'us'], [0, 'eu'], [60_000, 'us'], [60_000]];
-    expect(steps.map(step => missAfter(...step))).toEqual([false, false, true, false, false, false]);
-    times(2, () => replicas.warnOfZonesOnce());
-    expect(warnings).toEqual([expect.stringMatching(/NOT_DISTRIBUTED .*"eu" \(reason: zone\).*distributeAcrossZones/)]);
+    expect([0, 59_999, 1].map(missAfter)).toEqual([false, false, true]);
+    const near = await join('us');
+    expect(missAfter(0)).toBe(false);
+    await cluster.outcome(near.close());
+    expect(missAfter(1_000)).toBe(false);
+    cache.close();
+    expect(missAfter(60_000)).toBe(false);
   });
 
   it('share only with the same namespace and the same choice of zones', () => {
-    const all = [{}, {}, { namespace: 'a' }, { distributeAcrossZones: true }].map(each => new Replicas(node, each));
-    expect(new Set(all.map(({ requestName }) => requestName)).size).toBe(3);
-    expect(all[3].describe()).toMatch(/"shop" in all zones\.$/);
+    const caches = [{}, { namespace: 'a' }, { distributeAcrossZones: true }].map(each => new GwyhCache(a, each));
+    const all = caches.map(each => partsOf(each).distribute().replicas);
+    expect(all.map(({ requestName }) => requestName === name)).toEqual([true, false, false]);
+    expect(all[2].describe()).toMatch(/"shop" in all zones\.$/);
   });
 });

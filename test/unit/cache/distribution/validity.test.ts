@@ -3,7 +3,7 @@ import { decodePacket, encodePacket } from '../../../../lib/cache/distribution/m
 import { Validity } from '../../../../lib/cache/distribution/validity.js';
 import { applyOwnOptions, basesOf, describeEntry } from '../../../../lib/cache/distribution/value-header.js';
 import { keyTag } from '../../../../lib/cache/entries/dependencies.js';
-import { RecentInvalidations } from '../../../../lib/cache/entries/recent-invalidations.js';
+import { createParts } from '../cache-lab.js';
 
 /** The clock of the process is 50 s ahead of that of the node. */
 const instantAt = nodeAt => ({ nodeAt, processAt: nodeAt + 50_000 });
@@ -20,12 +20,12 @@ const HEADER = {
 
 describe('a fetched value', () => {
   let now, recent, client, validity;
-  beforeEach(() => {
+  function create(options) {
     now = 0;
-    recent = new RecentInvalidations({ now: () => now }, 100, 0);
-    client = { crashes: { doubtedBefore: -Infinity }, freshness: { hasOutlived: () => false } };
+    ({ recent, client } = createParts({ crashTtlMs: 100, ...options }, () => now));
     validity = new Validity(client, recent, 5_000);
-  });
+  }
+  beforeEach(() => create({ commitLagMs: 0 }));
   const judge = (missAt = 1_100, more = {}) => validity.judge('/k', { ...HEADER, ...more }, START, instantAt(missAt));
   const invalidate = (at, id, kind = 'tag') => [(now = at), recent.record({ kind, id })];
 
@@ -44,8 +44,7 @@ describe('a fetched value', () => {
     ['an inner tag was invalidated after the inner load', false, () => invalidate(700, 'inner')],
     ['another tag was invalidated', true, () => invalidate(1_050, 'other')],
     ['the reader was flushed after the inner load', false, () => [(now = 700), recent.recordFlush()]],
-    ['a crash puts the inner load in doubt', false, () => (client.crashes.doubtedBefore = 700)],
-    ['the inner load has outlived a partition', false, () => (client.freshness.hasOutlived = ({ at }) => at < 1_000)],
+    ['a crash puts the inner load in doubt', false, () => [(now = 800), client.crashes.record()]],
   ])('is accepted if %s: %s', (_, isAccepted, act) => {
     act();
     expect(judge() !== undefined).toBe(isAccepted);
@@ -57,12 +56,12 @@ describe('a fetched value', () => {
   });
 
   it('is trusted only until a lagging source has caught up, and rechecked for a late commit', () => {
+    create({ commitLagMs: 16_000 });
+    performance.now = () => 50_600;
+    onTestFinished(() => void delete performance.now);
     invalidate(600, 'inner');
-    recent.commits = {
-      recheckAt: ([tag], startedAt, handlerAt) =>
-        tag === 'inner' && handlerAt === 50_600 ? startedAt + 500 : Infinity,
-    };
-    expect(judge(800)).toEqual({ expiresAt: 51_900, trustedUntil: 850, recheckAt: 51_200 });
+    recent.commits.record({ kind: 'tag', id: 'inner' });
+    expect(judge(800, { recheckMs: Infinity })).toEqual({ expiresAt: 51_900, trustedUntil: 850, recheckAt: 51_600 });
   });
 });
 

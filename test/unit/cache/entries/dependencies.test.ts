@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { CrashExpiry } from '../../../../lib/cache/bus/crash-expiry.js';
 import { mergeBases } from '../../../../lib/cache/entries/basis.js';
 import { CopyWarnings } from '../../../../lib/cache/entries/copy-warnings.js';
 import { ANY_TAG, ANYTHING, Dependencies, keyTag } from '../../../../lib/cache/entries/dependencies.js';
@@ -13,9 +14,9 @@ import {
 } from '../../../../lib/cache/entries/entry-table.js';
 import { valueOf } from '../../../../lib/cache/entries/outcome.js';
 import { CommitRechecks } from '../../../../lib/cache/entries/rechecks.js';
-import { times } from '../scripted-node.js';
+import { times } from '../cache-lab.js';
 
-const crashes = { inheritedBy: (_, outcome) => outcome };
+const crashes = new CrashExpiry(performance, 30_000);
 const create = () => Object.assign(new Dependencies({ sequence: 1 }, crashes), { bases: new Map() });
 const basis = (tags, startedAt, handlerStartedAt, sourceLagMs) => ({ tags, startedAt, handlerStartedAt, sourceLagMs });
 const outcomeAt = (at, more) => ({

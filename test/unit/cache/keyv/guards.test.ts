@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { OpenFills } from '../../../../lib/cache/keyv/open-fills.js';
 import { RecentChanges } from '../../../../lib/cache/keyv/recent-changes.js';
 import { UnfilledMisses } from '../../../../lib/cache/keyv/unfilled-misses.js';
-import { times } from '../scripted-node.js';
+import { times } from '../cache-lab.js';
 
 describe('open fills, whose loads take up to a second,', () => {
   let fills;

@@ -1,37 +1,23 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ALL } from '../../../../lib/cache/base/invalidation.js';
 import { momentOf } from '../../../../lib/cache/base/moment.js';
 import { InvalidationBus } from '../../../../lib/cache/bus/invalidation-bus.js';
-import { KeyvEntries } from '../../../../lib/cache/keyv/keyv-entries.js';
-import { gate } from '../../../support/nodes/cache-cluster.js';
-import { scriptNode } from '../scripted-node.js';
+import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
+import { transportInternalsOf } from '../../../../lib/runtime/internal.js';
+import { startLab } from '../cache-lab.js';
 
-let node, clock, internals, warnings, logger, broadcast, entries, bus;
-function start(settings) {
-  broadcast = vi.fn<(...args) => unknown>(async () => undefined);
-  ({ node, clock, internals, warnings, logger } = scriptNode({
-    freezeCount: 0,
-    channel: () => ({ broadcast, onBroadcast() {} }),
-  }));
-  internals.whenInputHandled = () => undefined;
-  logger.isMuted = () => true;
-  const defaults = {
-    maxEntries: 99,
-    maxLoadMs: 5_000,
-    maxBytes: Infinity,
-    sharedStoreLagMs: 1_000,
-    partitionTtlMs: Infinity,
-    crashTtlMs: 1_000,
-  };
-  entries = new KeyvEntries(node, { ...defaults, logger, invalidateOnSet: true, ...settings }, () => false);
+let node, clock, warnings, suspend, holdInput, entries, bus;
+function createEntries(options) {
+  entries = new GwyhKeyvStore(node, { sharedStoreLagMs: 1_000, ...options })['entries'];
   entries.namespace = 'a';
-  bus = InvalidationBus.of(node);
 }
-beforeEach(() => {
-  vi.useFakeTimers({ now: 1_000 });
-  start();
+beforeEach(async () => {
+  ({ node, clock, warnings, suspend, holdInput } = await startLab());
+  vi.useFakeTimers({ now: 1_000, toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  createEntries();
+  bus = InvalidationBus.of(node);
 });
-afterEach(() => void vi.useRealTimers());
 
 const KEY = { kind: 'key', id: '1:a/k' };
 const fill = async (key = 'k', data = 'v') => [await entries.get(key), await entries.set(key, data)][1];
@@ -85,7 +71,7 @@ it.each([
   ['keysWithTag', '1:a'],
 ])('%s() notices a freeze', async (method, argument) => {
   await fill();
-  node.freezeCount++;
+  suspend();
   await entries[method](argument);
   expect(entries.stats().flushes).toBe(1);
 });
@@ -96,11 +82,10 @@ it.each([
   ['this store deletes it', 'v', () => entries.delete('k')],
 ])('a read that waits for the socket, while %s, gets %s', async (_, expected, act) => {
   await fill();
-  const { promise, open } = gate();
-  internals.whenInputHandled = () => promise;
+  holdInput();
   const reading = entries.get('k');
-  await act();
-  open();
+  void act();
+  await clock.run(0);
   expect(await reading).toBe(expected);
 });
 
@@ -120,9 +105,9 @@ it.each([
 
 it('a bypassed store serves and stores nothing, but still invalidates', async () => {
   await fill();
-  internals.isEnding = true;
+  transportInternalsOf(node).announceEnd();
   expect([await entries.has('k'), await fill('b'), bus.totals.keyv.uncached]).toEqual([false, false, { bypass: 1 }]);
-  expect(broadcast).toHaveBeenCalledTimes(2);
+  expect(bus.totals.keyv.invalidationsSent).toBe(2);
 });
 
 it('a store uses only the ids of its own namespace', () => {
@@ -130,7 +115,7 @@ it('a store uses only the ids of its own namespace', () => {
 });
 
 it('values from direct use are serialized with their expiry, unless they are already, have no JSON, or grow too large', async () => {
-  start({ maxBytes: 1_000 });
+  createEntries({ maxBytes: 1_000 });
   const values = { plain: 1, done: '{"value":2}', big: 1n, growing: '\0'.repeat(200) };
   for (const [key, value] of Object.entries(values)) await entries.set(key, value, key === 'plain' ? 500 : 0);
   entries.serializeAll(JSON.stringify);

@@ -5,7 +5,7 @@ import { Reader } from '../../../../lib/cache/loading/reader.js';
 import { RefreshPauses } from '../../../../lib/cache/loading/refresh-pauses.js';
 import { isSingleUse } from '../../../../lib/cache/loading/single-use.js';
 import { gate } from '../../../support/nodes/cache-cluster.js';
-import { follow, times } from '../scripted-node.js';
+import { follow, times } from '../cache-lab.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] }));
 afterEach(() => void vi.useRealTimers());

@@ -1,42 +1,23 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { decode } from '../../../../lib/cache/bus/invalidation-codec.js';
-import { InvalidationBus } from '../../../../lib/cache/bus/invalidation-bus.js';
+import { setImmediate as turn } from 'node:timers/promises';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache } from '../../../../lib/cache/index.js';
-import { Log } from '../../../../lib/shared/log.js';
 import { gate, startLoad } from '../../../support/nodes/cache-cluster.js';
-import { follow, scriptNode } from '../scripted-node.js';
+import { follow, partsOf, startLab } from '../cache-lab.js';
 
-let node, internals, cache, bus, warnings, sent, endListeners;
-const logger = { warn: line => warnings.push(line) };
-function start() {
-  [warnings, sent, endListeners] = [[], [], new Set()];
-  const channel = () => ({
-    broadcast: async payload => void sent.push(decode(payload).invalidation),
-    onBroadcast() {},
-  });
-  ({ node, internals } = scriptNode({ isRunning: true, freezeCount: 0, channel }));
-  Object.assign(internals, {
-    logger: new Log(logger, []),
-    whenInputHandled() {},
-    onEnd: listener => endListeners.add(listener) && (() => endListeners.delete(listener)),
-  });
-  cache = new GwyhCache(node, { logger });
-  bus = InvalidationBus.of(node);
-}
-beforeEach(() => {
-  vi.useFakeTimers();
-  start();
+let cluster, clock, warnings, suspend, holdInput, cache, bus;
+beforeEach(async () => {
+  ({ cluster, clock, warnings, suspend, holdInput } = await startLab());
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  cache = new GwyhCache(cluster.nodes[0]);
+  ({ bus } = partsOf(cache).client);
 });
-afterEach(() => void vi.useRealTimers());
 
-const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
-const never = () => new Promise(() => undefined);
-/** Leaves input in the socket. Returns a function that ends the wait for it. */
-function holdInput() {
-  const { promise, open } = gate();
-  internals.whenInputHandled = () => promise;
-  return () => [(internals.whenInputHandled = () => undefined), open()];
+async function pass(ms = 0) {
+  await clock.run(ms);
+  await vi.advanceTimersByTimeAsync(ms);
 }
+const never = () => new Promise(() => undefined);
 
 describe('a read waits for the input in the socket', () => {
   it.each([
@@ -44,11 +25,11 @@ describe('a read waits for the input in the socket', () => {
     ['other', 'old'],
   ])('before a hit, and after an invalidation of %s gets the %s value', async (key, expected) => {
     await cache.wrap('k', () => 'old');
-    const release = holdInput();
+    holdInput();
     const reading = cache.wrap('k', () => 'new');
+    await turn();
+    void cache.invalidate(key);
     await pass();
-    await cache.invalidate(key);
-    release();
     expect(await reading).toBe(expected);
   });
 
@@ -57,11 +38,10 @@ describe('a read waits for the input in the socket', () => {
     ['other', 'old'],
   ])('before it joins a load, and after an invalidation of %s gets the %s value', async (key, expected) => {
     const finish = await startLoad(cache, 'k');
-    const release = holdInput();
+    holdInput();
     const reading = cache.wrap('k', () => 'new');
-    await pass();
-    await cache.invalidate(key);
-    release();
+    await turn();
+    void cache.invalidate(key);
     await pass();
     await finish('old');
     expect(await reading).toBe(expected);
@@ -78,7 +58,7 @@ it('a read that has waited for a gap notices a freeze', async () => {
   await cache.wrap('k', () => 'old');
   bus.freshness.opened(gap);
   const reading = cache.wrap('k', () => 'new');
-  node.freezeCount++;
+  suspend();
   bus.freshness.closed(gap);
   expect(await reading).toBe('new');
 });
@@ -134,17 +114,13 @@ it.each([
 });
 
 it.each([
-  [true, [{ id: '/k', isParting: true }]],
-  [false, []],
-])('at the end of a node that may have replicas (%s), an open transaction sends %j', async (hasInstances, expected) => {
-  internals.connectivity = { mayHaveInstances: () => hasInstances };
-  const { promise, open } = gate();
-  const working = cache.transaction(() => cache.invalidate('k').then(() => promise));
+  ['has a replica', 1, () => undefined],
+  ['has seen its last replica leave', 0, () => cluster.outcome(cluster.nodes[1].close())],
+])('at the end of a node that %s, an open transaction sends %i invalidations', async (_, count, act) => {
+  await act();
+  void cache.transaction(() => cache.invalidate('k').then(never));
   await cache.transaction(() => cache.invalidate('ended'));
-  sent.length = 0;
-  endListeners.forEach(listener => listener());
-  expect(sent).toMatchObject(expected);
-  open();
-  await working;
-  expect(endListeners.size).toBe(0);
+  const sent = bus.totals.cache.invalidationsSent;
+  await cluster.outcome(cluster.nodes[0].close());
+  expect(bus.totals.cache.invalidationsSent - sent).toBe(count);
 });

@@ -1,14 +1,12 @@
-import { beforeEach, expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { connectTransactions, parseTransactions } from '../../../../lib/cache/nest/transaction-providers.js';
-import { scriptNode } from '../scripted-node.js';
+import { createParts } from '../cache-lab.js';
 
-let begun;
-beforeEach(() => (begun = []));
-
-function createFollower(name = 'cache') {
-  const { node } = scriptNode();
-  const transaction = (work, traits) => begun.push(traits.isSavepoint ? `${name} savepoint` : name) && work;
-  return { node, writer: { transaction } };
+/** Connects a new cache. Returns a function that lists, for each transaction of that cache, whether it is a savepoint. */
+function connect(database, cache = createParts()) {
+  const { calls } = vi.spyOn(cache.writer, 'transaction').mock;
+  connectTransactions(cache, database);
+  return () => calls.map(([, traits]) => traits.isSavepoint);
 }
 const work = () => undefined;
 
@@ -20,43 +18,38 @@ it.each([
   const prototype = { [method]() {}, [marker]() {} };
   const [database, other] = [{}, {}];
   const managerOf = each => Object.assign(Object.create(prototype), { [field]: each });
-  connectTransactions(createFollower(), { manager: managerOf(database) });
+  const begun = connect({ manager: managerOf(database) });
   for (const each of [database, other]) managerOf(each)[method](work);
-  expect(begun).toEqual(['cache']);
+  expect(begun()).toEqual([false]);
 });
 
 it('a mock of a manager is followed without a database', () => {
   const manager = Object.create({ transaction() {}, getRepository() {} });
-  connectTransactions(createFollower(), { manager });
+  const begun = connect({ manager });
   manager.transaction(work);
-  expect(begun).toEqual(['cache']);
+  expect(begun()).toEqual([false]);
 });
 
-it.each([
-  [true, 'cache savepoint'],
-  [false, 'cache'],
-])('a manager whose isInTransaction() is %s begins a "%s"', (answer, expected) => {
+it.each([true, false])('a manager begins a savepoint if it is in a transaction: %s', answer => {
   const database = { transactional() {}, isInTransaction: () => answer };
-  connectTransactions(createFollower(), database);
+  const begun = connect(database);
   database.transactional(work);
-  expect(begun).toEqual([expected]);
+  expect(begun()).toEqual([answer]);
 });
 
-it('each open cache of a shared database follows it once', () => {
+it('each open cache of a shared database follows it once', async () => {
   const database = { transaction() {} };
-  const [closed, first, second] = ['closed', 'first', 'second'].map(createFollower);
-  for (const cache of [closed, first, second]) cache.writer.transaction = run => [begun.push(cache), run()];
-  connectTransactions(closed, database);
-  closed.node.isClosed = true;
-  for (const each of [first, second, second]) connectTransactions(each, database);
+  const [closed, first, second] = [createParts(), createParts(), createParts()];
+  await closed.node.close();
+  const begun = [closed, first, second, second].map(cache => connect(database, cache));
   database.transaction(work);
-  expect(begun.map(cache => [first, second].indexOf(cache))).toEqual([0, 1]);
+  expect(begun.map(list => list().length)).toEqual([0, 1, 1, 1]);
 });
 
 it('a list of queries begins no transaction', () => {
   const database = { $transaction: () => 'result' };
-  connectTransactions(createFollower(), database);
-  expect([database.$transaction([]), begun]).toEqual(['result', []]);
+  const begun = connect(database);
+  expect([database.$transaction([]), begun()]).toEqual(['result', []]);
 });
 
 it.each([
@@ -65,7 +58,7 @@ it.each([
   [Map, /lists Map, which/],
   [{}, /lists an object, which has no method transaction\(\)/],
 ])('a token without transactions is named in an error (%#)', (token, message) => {
-  expect(() => connectTransactions(createFollower(), token)).toThrow(message);
+  expect(() => connect(token)).toThrow(message);
 });
 
 it.each([['DB'], [[undefined]]])('the option "transactions" must list tokens: %j', value => {

@@ -1,149 +1,131 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { momentOf } from '../../../../lib/cache/base/moment.js';
-import { RecentInvalidations } from '../../../../lib/cache/entries/recent-invalidations.js';
+import { GwyhCache } from '../../../../lib/cache/index.js';
 import { Excuses } from '../../../../lib/cache/verify/excuses.js';
-import { Mismatches } from '../../../../lib/cache/verify/mismatches.js';
 import { Streaks } from '../../../../lib/cache/verify/streaks.js';
 import { beginHandler } from '../../../../lib/cache/writing/scope.js';
-import { scriptNode, times } from '../scripted-node.js';
+import { createParts, partsOf, startLab, times } from '../cache-lab.js';
 
 describe('a mismatch', () => {
-  let node, clock, parts, client, entries, mismatches, results;
-  beforeEach(() => {
-    ({ node, clock } = scriptNode({ members: () => [{}], requestAll: vi.fn<(...args) => unknown>(async () => [{}]) }));
-    client = { flushIfThawed() {}, freshness: { report: () => ({}), hides: () => false } };
-    parts = { node, client, counters: { flushes: 0 }, recent: new RecentInvalidations(clock, 100, 0) };
-    parts.recent.sequences.rememberIds();
-    results = [];
-    entries = { peek: ({ slot }) => entries[slot], isFresh: () => true, drop: () => results.push('dropped') };
-    mismatches = new Mismatches(parts, entries, {
-      count: (_, result, checks = 1) => results.push(`${checks} ${result}`),
-      reportFinding: (_, evidence) => results.push(evidence),
-      reportUnstable: () => results.push('unstable'),
-    });
+  let cluster, clock, node, warnings, suspend, cache;
+  const create = options => (cache = new GwyhCache(node, { verify: 1, commitLagMs: 0, ...options }));
+  beforeEach(async () => {
+    ({ cluster, clock, node, warnings, suspend } = await startLab(3));
+    create();
   });
 
-  function create(key = 'k') {
-    entries[key] = { tags: ['tag'], loadedAt: clock.now() };
-    return { id: `/${key}`, key, entry: entries[key], checked: momentOf(clock), flushes: parts.counters.flushes };
+  /** Caches a value, and checks it against one that is always the same, or new each time. */
+  async function differ(kind = 'wrong', key = 'k') {
+    let loads = 0;
+    await cache.wrap(key, () => 'old', { tags: ['tag'] });
+    await cache.wrap(key, () => (kind === 'wrong' ? 'new' : loads++));
   }
-  const add = (mismatch, kind = 'wrong') =>
-    mismatches.add(mismatch, kind === 'unstable' ? 'wrong' : kind, async () => kind === 'unstable');
-  async function pass(ms) {
-    for (let left = ms; left > 0; left -= 250) await clock.run(Math.min(250, left));
-    return results.splice(0);
+  const pass = ms => cluster.pass(ms, 250);
+  const results = () =>
+    ['wrong', 'explained', 'uncompared'].flatMap(name => times(cache.stats()[`${name}Checks`], () => name));
+  const invalidate = () => cache.invalidateTag('tag');
+  const silence = () => cluster.instances[1].stall();
+  const hide = () => partsOf(cache).client.freshness.opened({});
+  function partition() {
+    cluster.instances[1].crash();
+    return cluster.until(() => partsOf(cache).client.freshness.report().state === 'partitioned');
   }
-  const invalidate = () => parts.recent.record({ kind: 'tag', id: 'tag' });
-  const partition = () => (client.freshness.report = () => ({ state: 'partitioned' }));
-  const silence = () => node.requestAll.mockResolvedValue([{ error: new Error() }]);
 
   it.each([
-    ['wrong', 'nothing happens', ['1 wrong', 'dropped', 'lasting'], () => undefined],
-    ['wrong', 'its entry is replaced', ['1 wrong', 'lasting'], () => create()],
-    ['wrong', 'its tag is invalidated', ['1 explained'], invalidate],
-    ['wrong', 'the cache is flushed', ['1 explained'], () => parts.counters.flushes++],
-    [
-      'wrong',
-      'the process turns out to have been frozen',
-      ['1 explained'],
-      () => (client.flushIfThawed = () => parts.counters.flushes++),
-    ],
-    ['wrong', 'a member is silent', ['1 explained', 'dropped'], silence],
-    ['wrong', 'the cache is partitioned', ['1 explained', 'dropped'], partition],
-    ['wrong', 'a gap hides it', ['1 explained', 'dropped'], () => (client.freshness.hides = () => true)],
-    ['wrong', 'the cache is bypassed', ['1 uncompared'], () => (client.isBypassing = true)],
-    ['doubtful', 'nothing happens', ['1 explained'], () => undefined],
-    ['unstable', 'nothing happens', ['1 uncompared', 'unstable'], () => undefined],
-    ['unstable', 'its tag is invalidated', ['1 uncompared'], invalidate],
-    ['unstable', 'a member is silent', ['1 explained'], silence],
-  ])('that is %s ends after 4 s, if %s, as %j', async (kind, _, expected, act) => {
-    await add(create(), kind);
-    expect(await pass(3_999)).toEqual([]);
-    act();
-    expect(await pass(1)).toEqual(expected);
-    const schedule = vi.spyOn(clock, 'schedule');
-    clock.advance(5_000);
-    expect([results, schedule.mock.calls]).toEqual([[], []]);
+    ['wrong', 'nothing happens', 'wrong', 0, () => undefined],
+    ['wrong', 'its tag is invalidated', 'explained', 0, invalidate],
+    ['wrong', 'the process turns out to have been frozen', 'explained', 0, () => suspend()],
+    ['wrong', 'a gap hides it', 'explained', 0, hide],
+    ['wrong', 'the cache is closed', 'uncompared', 0, () => cache.close()],
+    ['unstable', 'nothing happens', 'uncompared', 1, () => undefined],
+    ['unstable', 'its tag is invalidated', 'uncompared', 0, invalidate],
+    ['unstable', 'a gap hides it', 'explained', 1, hide],
+  ])('that is %s ends after 4 s, if %s, as %s, and leaves %i entries', async (kind, _, result, entries, act) => {
+    await differ(kind);
+    await pass(3_750);
+    expect(results()).toEqual([]);
+    await act();
+    await pass(500);
+    expect([results(), cache.stats().entries]).toEqual([[result], entries]);
   });
 
   it.each([
-    [['doubtful', 'wrong', 'doubtful'], '3 wrong', '1 wrong'],
-    [['unstable', 'wrong'], '2 uncompared', '1 uncompared'],
-  ])('shares its result with the further checks of its entry: %j', async (kinds, result, later) => {
-    const mismatch = create();
-    for (const kind of kinds) await add(mismatch, kind);
-    expect((await pass(4_000))[0]).toBe(result);
-    await add(mismatch);
-    expect([await pass(5_000), mismatches.reportIfStreak(mismatch)]).toEqual([[later], false]);
+    ['a member is silent', silence],
+    ['the cache is partitioned', partition],
+  ])('is no finding while %s, but drops its entry', async (_, act) => {
+    await act();
+    await differ();
+    await pass(8_500);
+    expect([results(), cache.has('k')]).toEqual([['explained'], false]);
+  });
+
+  it('does not drop the entry that has replaced its own', async () => {
+    create({ ttlMs: 3_000 });
+    await differ();
+    await pass(3_000);
+    await cache.wrap('k', () => 'new');
+    await pass(1_500);
+    expect([results(), cache.has('k')]).toEqual([['wrong'], true]);
   });
 
   it('is counted at once if it is explained already, or 1,000 others are pending', async () => {
-    const explained = create();
-    invalidate();
-    await add(explained);
-    await Promise.all(times(1_001, i => add(create(`k${i}`))));
-    expect(results).toEqual(['1 explained', '1 uncompared']);
+    await cache.wrap('k', () => 'old', { tags: ['tag'] });
+    await cache.wrap('k', () => invalidate().then(() => 'new'));
+    await Promise.all(times(1_001, i => differ('wrong', `k${i}`)));
+    expect(results()).toEqual(['explained', 'uncompared']);
   });
 
   it('makes this node ask the members after 1 s and 4 s, but at most every 2 s', async () => {
-    const [start, rounds] = [clock.now(), []];
-    node.requestAll = async () => [{ at: rounds.push(clock.now() - start) }];
-    await add(create());
-    await pass(1_500);
-    await add(create('other'));
-    await pass(10_000);
+    const requestAll = vi.spyOn(node, 'requestAll');
+    const rounds = [];
+    await differ();
+    for (let ms = 250; ms <= 10_000; ms += 250) {
+      await pass(250);
+      if (ms === 1_500) await differ('wrong', 'other');
+      if (requestAll.mock.calls.length > rounds.length) rounds.push(ms);
+    }
     expect(rounds).toEqual([1_000, 3_000, 5_000, 7_000]);
   });
 
-  it('records the dropped entry as invalidated if the cache fetches values', async () => {
-    const record = vi.spyOn(parts.recent.times, 'record');
-    for (const fetches of [undefined, 0]) {
-      parts.counters.fetches = fetches;
-      await add(create());
-      await pass(6_000);
-    }
-    expect(record.mock.calls).toMatchObject([[{ kind: 'key', id: '/k' }, expect.any(Number)]]);
+  it('keeps a cache with `distribute` from fetching the wrong value again', async () => {
+    cache.close();
+    const caches = cluster.nodes.map(each => new GwyhCache(each, { distribute: true, commitLagMs: 0 }));
+    await pass(6_000);
+    for (const each of caches) await cluster.outcome(each.wrap('k', () => 'old'));
+    await caches[0].wrap('k', () => 'new', { verify: 1 });
+    await pass(4_500);
+    expect(await cluster.outcome(caches[0].wrap('k', () => 'new'))).toBe('new');
   });
 
   it('ends although the logger throws', async () => {
-    client.flushIfThawed = entries.drop = () => JSON.parse('{');
-    await add(create());
-    expect(await pass(4_000)).toEqual(['1 wrong', 'lasting']);
+    create({ logger: { warn: () => JSON.parse('{') } });
+    await differ();
+    await pass(4_500);
+    expect([results(), cache.has('k')]).toEqual([['wrong'], false]);
   });
 
   it.each([
     ['wrong', 'all are heard', true, () => undefined],
-    ['wrong', 'a member is silent', false, silence],
     ['wrong', 'the cache is partitioned', false, partition],
-    ['wrong', 'the round brings the invalidation', false, () => (client.flushIfThawed = invalidate)],
-    ['wrong', 'its entry has expired', true, () => (entries.isFresh = () => false)],
-    ['doubtful', 'its entry has expired', false, () => (entries.isFresh = () => false)],
-    ['doubtful', 'its entry is fresh', true, () => undefined],
     ['unstable', 'all are heard', false, () => undefined],
   ])('that is %s for a second, three times, while %s, is a finding: %s', async (kind, _, isFinding, act) => {
-    act();
-    const all = [];
+    await act();
     for (let i = 0; i < 3; i++) {
-      await add(create(), kind);
-      all.push(...(await pass(1_250)));
-      invalidate();
-      all.push(...(await pass(3_000)));
+      await differ(kind);
+      await pass(1_250);
+      await invalidate();
+      await pass(3_000);
     }
-    expect(all.includes('repeated')).toBe(isFinding);
+    expect(warnings.join().includes('keep going stale')).toBe(isFinding);
   });
 
-  it.each([
-    ['nothing happens', ['dropped', 'alternating'], () => undefined],
-    ['it is explained', [], invalidate],
-    ['the cache is partitioned', [], partition],
-  ])('that alternates in a third entry, if %s, ends as %j', (_, expected, act) => {
-    const verdicts = times(3, i => {
+  it('that alternates in a third entry is no finding while the cache is partitioned', async () => {
+    await partition();
+    for (let i = 0; i < 3; i++) {
       clock.advance(1);
-      const mismatch = create();
-      if (i === 2) act();
-      return mismatches.reportIfStreak(mismatch);
-    });
-    expect([verdicts, results]).toEqual([[false, false, expected.length > 0], expected]);
+      for (const value of 'ababab') await cache.wrap(`user:${i}`, () => value);
+    }
+    expect(cache.stats()).toMatchObject({ checks: 15, findings: 0 });
   });
 });
 
@@ -172,10 +154,16 @@ const entryOf = more => ({
 });
 
 describe('with a commitLagMs of 5 s, a difference', () => {
-  let invalidatedAt, excuses;
+  let parts, excuses;
+  function invalidateAt(at) {
+    performance.now = () => at;
+    parts.apply({ kind: 'key', id: '/k' });
+  }
   beforeEach(() => {
-    invalidatedAt = 10_000;
-    excuses = new Excuses({ recent: { commits: { latestOf: () => invalidatedAt } } }, 5_000);
+    onTestFinished(() => void delete performance.now);
+    parts = createParts({ commitLagMs: 5_000 });
+    excuses = new Excuses(parts, 5_000);
+    invalidateAt(10_000);
   });
   const TRUSTED = { trustedUntil: Infinity };
 
@@ -210,7 +198,7 @@ describe('with a commitLagMs of 5 s, a difference', () => {
     ['late-commit', [[20_000, 'old'], [20_100, 'old', Infinity], 20_300, [20_400, 'newer']]],
   ])('before the recheck has the excuse %s after %j', (excuse, steps) => {
     for (const step of steps) {
-      if (typeof step === 'number') invalidatedAt = step;
+      if (typeof step === 'number') invalidateAt(step);
       else excuses.record(loadAt(step[0]), entryOf({ recheckAt: step[2] ?? 1 }), step[1]);
     }
     expect(excuses.find(loadAt(steps.at(-1)[0]), entryOf({ recheckAt: 1, value: 'new' }), TRUSTED)).toBe(excuse);

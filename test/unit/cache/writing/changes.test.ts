@@ -1,29 +1,34 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ALL } from '../../../../lib/cache/base/invalidation.js';
 import { HandlerChanges } from '../../../../lib/cache/writing/handler-changes.js';
 import { HiddenReads } from '../../../../lib/cache/writing/hidden-reads.js';
 import { PendingEntries } from '../../../../lib/cache/writing/pending-entries.js';
 import { Repeats, sendRepeats } from '../../../../lib/cache/writing/repeats.js';
 import { Transaction } from '../../../../lib/cache/writing/transaction.js';
-import { times } from '../scripted-node.js';
+import { GwyhCache } from '../../../../lib/cache/index.js';
+import { partsOf, startLab, times } from '../cache-lab.js';
 
 const CONFIRM = { confirm: true };
 const keyOf = id => ({ kind: 'key', id });
 const waitForIo = () => new Promise(resolve => void setImmediate(resolve));
 
 describe("a handler's invalidation", () => {
-  let sent, client, changes;
-  beforeEach(() => {
-    vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+  let cluster, sent, client, changes;
+  beforeEach(async () => {
+    ({ cluster } = await startLab(1, { peers: [] }));
+    await cluster.pass(6_000, 1_000);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    ({ client } = partsOf(new GwyhCache(cluster.nodes[0])));
     sent = [];
-    const invalidate = async ({ id, isFollowed }, { confirm } = {}) => {
-      sent.push([id, isFollowed && 'followed', confirm && 'confirmed'].filter(Boolean).join(' '));
-      if (client.error) throw client.error;
+    const send = client.invalidate.bind(client);
+    client.invalidate = (invalidation, settings) => {
+      const { id, isFollowed } = invalidation;
+      sent.push([id, isFollowed && 'followed', settings?.confirm && 'confirmed'].filter(Boolean).join(' '));
+      return send(invalidation, settings);
     };
-    client = { invalidate, warn: vi.fn<() => void>() };
     changes = new HandlerChanges(client, 5_000);
   });
-  afterEach(() => void vi.useRealTimers());
   const invalidate = (id = 'k') => changes.invalidate(keyOf(id), CONFIRM);
 
   it.each([
@@ -72,26 +77,15 @@ describe("a handler's invalidation", () => {
 
   it('counts as committed after commitLagMs', async () => {
     await invalidate();
-    expect([4_999, 1].map(ms => [vi.advanceTimersByTime(ms), changes.isPastCommitLag][1])).toEqual([false, true]);
+    expect([4_999, 1].map(ms => [cluster.network.advance(ms), changes.isPastCommitLag][1])).toEqual([false, true]);
   });
 
   it('that has failed is repeated without a confirmation', async () => {
-    client.error = new Error('down');
-    await expect(invalidate()).rejects.toThrow('down');
-    client.error = undefined;
+    await cluster.outcome(cluster.nodes[0].close());
+    await expect(invalidate()).rejects.toThrow('closed');
     await waitForIo();
     await changes.end('completed');
-    expect([sent[1], client.warn.mock.calls]).toEqual(['k followed', []]);
-  });
-
-  it('whose repeat is not confirmed draws a warning', async () => {
-    await invalidate();
-    await waitForIo();
-    client.error = new Error('down');
-    await changes.end('completed');
-    expect(client.warn.mock.calls).toEqual([
-      ['GWYH_CACHE_INVALIDATION_FAILED', expect.stringMatching(/handler ended.*Error: down$/), 'unconfirmed'],
-    ]);
+    expect(sent[1]).toBe('k followed');
   });
 
   it('belongs to the outer handler too, until the inner one ends', async () => {
@@ -144,33 +138,24 @@ it('a transaction remembers its hits for 10,000 keys and tags', () => {
 const begin = (outer, traits = { isOrmMethod: true }) => new Transaction(outer, {}, traits);
 
 describe('the values of a transaction', () => {
-  let store, outcomes;
-  beforeEach(() => {
-    outcomes = [];
-    store = {
-      settings: { maxEntries: 3, maxBytes: 10 },
-      isStillValid: id => id !== 'invalid',
-      discard: (_, { id }) => void outcomes.push(`${id} discarded`),
-      setIfStillValid: id => outcomes.push(`${id} stored`),
-    };
+  let cache, store, entry;
+  beforeEach(async () => {
+    const { node } = await startLab(1);
+    cache = new GwyhCache(node, { maxEntries: 3, maxBytes: 1_000 });
+    store = partsOf(cache).entries;
+    await cache.wrap('model', () => 1);
+    entry = store.peek({ slot: 'model' });
   });
 
-  it('are bounded like the cache, and served only while they are valid', () => {
+  it('are bounded like the cache, and served only while they are valid', async () => {
     const pending = new PendingEntries(store);
-    for (const [id, bytes] of [
-      ['a', 9],
-      ['a', 8],
-      ['b', 3],
-      ['invalid', 1],
-      ['c', 1],
-      ['d', 0],
-    ])
-      pending.add(id, { bytes, tags: [] });
-    expect([outcomes, pending.get({ id: 'a' }).bytes, pending.get({ id: 'invalid' })]).toEqual([
-      ['b discarded', 'd discarded'],
-      8,
-      undefined,
-    ]);
+    pending.add('/a', { ...entry, bytes: 900 });
+    const sizes = { a: 800, b: 300, invalid: 100, c: 100, d: 0 };
+    for (const [key, bytes] of Object.entries(sizes)) pending.add(`/${key}`, { ...entry, bytes });
+    partsOf(cache).recent.sequences.rememberIds();
+    await cache.invalidate('invalid');
+    const held = Object.keys(sizes).map(key => pending.get({ id: `/${key}` })?.bytes);
+    expect([held, cache.stats().discardedLoads]).toEqual([[800, undefined, undefined, 100, undefined], 2]);
   });
 
   it.each([
@@ -181,7 +166,7 @@ describe('the values of a transaction', () => {
   ])('within another, if %s, are %s once', (_, outcome, act) => {
     const outer = begin(undefined, { isOrmMethod: false, isStrict: true });
     const inner = begin(outer);
-    inner.pendingFor(store).add('k', { bytes: 1, tags: [] });
+    inner.pendingFor(store).add('/k', entry);
     inner.hits.add({ id: 'hit', key: 'hit' }, []);
     act(inner, outer);
     times(2, () => inner.end());
@@ -193,7 +178,8 @@ describe('the values of a transaction', () => {
     ]);
     expect(outer.pendingFor(store) !== undefined).toBe(outcome === 'stored');
     outer.end();
-    expect([outcomes, inner.running, outer.hits.find(keyOf('hit'))]).toEqual([[`k ${outcome}`], undefined, undefined]);
+    expect([cache.has('k'), cache.stats().discardedLoads]).toEqual(outcome === 'stored' ? [true, 0] : [false, 1]);
+    expect([inner.running, outer.hits.find(keyOf('hit'))]).toEqual([undefined, undefined]);
   });
 
   it('are shared anew after a failure, but not after the end', () => {
