@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { FetchedPackets } from '../../../lib/adapters/socket.io/fetched-packets.js';
 import { packKeys, unpackKeys } from '../../../lib/adapters/socket.io/packed-keys.js';
 import { PositionSet } from '../../../lib/adapters/socket.io/position-set.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const offset = fc.nat(200);
 const lists = fc.array(fc.uniqueArray(offset, { minLength: 1, maxLength: 120, size: 'max' }), { maxLength: 4 });
@@ -38,14 +39,14 @@ it('unpacks the keys that were packed, in any order', async () => {
 });
 
 it('frees the fetched packets that were used least recently, by size and by age', () => {
-  let now = 0;
-  const fetched = new FetchedPackets({ clock: { now: () => now } }, 3_000);
+  const cluster = new NodeCluster();
+  const fetched = new FetchedPackets(cluster.create(), 3_000);
   const entries = [...'abc'].map(key => ({ key, bytes: new Uint8Array(1_000) }));
   const kept = () => entries.filter(({ bytes }) => bytes).map(({ key }) => key);
   fetched.add(entries[0]);
   fetched.add(entries[1]);
   fetched.use('a');
-  now = 100;
+  cluster.network.advance(100);
   fetched.add(entries[2]);
   expect(kept()).toEqual(['a', 'c']);
   fetched.expire(99);

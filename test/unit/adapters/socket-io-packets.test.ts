@@ -6,21 +6,21 @@ import { PacketIndex } from '../../../lib/adapters/socket.io/packet-index.js';
 import { PacketLog, sizeOf } from '../../../lib/adapters/socket.io/packet-log.js';
 import { PacketRequests } from '../../../lib/adapters/socket.io/packet-requests.js';
 import { decodeEvent } from '../../../lib/index.js';
-import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** An entry costs 500 bytes besides its data. */
 const packet = (size = 500, more = {}) => ({ namespace: '/', bytes: new Uint8Array(size), ...more });
 
 function createLog(maxBytes = 1e6, sweep = function* (_position) {}) {
-  const clock = new VirtualNetwork();
-  const node = { id: 'self', clock, isReady: true };
+  const cluster = new NodeCluster();
+  const [clock, node] = [cluster.network, cluster.create()];
   const newOrigins = [];
   const log = new PacketLog(node, maxBytes, sweep, (name, floor) => newOrigins.push([name, floor]));
   function receive(from, id, entry = packet()) {
     log.countOperation(from, id);
     return log.add(entry, from, id);
   }
-  return { clock, node, log, newOrigins, receive };
+  return { cluster, clock, node, log, newOrigins, receive };
 }
 
 describe('the log', () => {
@@ -46,10 +46,12 @@ describe('the log', () => {
     expect([log.end, log.silenceMs]).toEqual([gaps, 1_000]);
   });
 
-  it('begins without a packet only when its node is ready', () => {
-    const { clock, node, log } = createLog();
-    for (const isReady of [false, true, true]) {
-      node.isReady = isReady;
+  it('begins without a packet only when its node is ready', async () => {
+    const { cluster, clock, node, log } = createLog();
+    log.expire(1);
+    await node.start();
+    await cluster.add(1);
+    for (let i = 0; i < 2; i++) {
       log.expire(1);
       clock.advance(100);
     }
@@ -216,10 +218,10 @@ describe('lent packets', () => {
 });
 
 function prepare(maxKeys = 2) {
-  const clock = new VirtualNetwork();
-  const fetched = new FetchedPackets({ clock }, 10_000);
+  const { clock, node } = createLog();
+  const fetched = new FetchedPackets(node, 10_000);
   const [asked, answers, settled] = [[], [], []];
-  const requests = new PacketRequests({ clock }, fetched, maxKeys, (_holder, keys) => {
+  const requests = new PacketRequests(node, fetched, maxKeys, (_holder, keys) => {
     asked.push(keys.join(''));
     return new Promise(resolve => answers.push(resolve));
   });

@@ -1,20 +1,23 @@
-import { describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { FetchedPackets } from '../../../lib/adapters/socket.io/fetched-packets.js';
 import { Newcomers } from '../../../lib/adapters/socket.io/newcomers.js';
 import { Question } from '../../../lib/adapters/socket.io/question.js';
 import { SessionTransfer } from '../../../lib/adapters/socket.io/session-transfer.js';
-import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
+import { linkOn } from './link-lab.js';
 
-function ask(members = []) {
-  const clock = new VirtualNetwork();
+// The node waits for a seed, so it holds its questions for 5 s, and the tests can answer them.
+let cluster, clock, node;
+beforeEach(async () => {
+  cluster = new NodeCluster();
+  clock = cluster.network;
+  ({ node } = await cluster.start({ maxMessageBytes: 1_024, peers: [clock.newAddress()] }));
+});
+
+function ask() {
   const [items, ends] = [[], []];
   const observer = { item: value => items.push(value), end: (error, total) => ends.push(error ?? total) };
-  return {
-    clock,
-    items,
-    ends,
-    question: new Question({ clock, members: () => members }, 'allRooms', 1_000, observer),
-  };
+  return { items, ends, question: new Question(node, 'allRooms', 1_000, observer) };
 }
 
 describe('a question', () => {
@@ -44,14 +47,17 @@ describe('a question', () => {
     ]);
   });
 
-  it('gives up a suspect after nine tenths of its time', () => {
-    const { clock, question, ends } = ask([{ id: 'a', state: 'suspect' }]);
-    question.expect(['a']);
+  it('gives up a suspect after nine tenths of its time', async () => {
+    const [other] = await cluster.add(2);
+    cluster.instances[1].crash();
+    await cluster.until(() => node.members().some(({ state }) => state === 'suspect'));
+    const { question, ends } = ask();
+    question.expect([other.id]);
     expect([899, 1].map(ms => (clock.advance(ms), ends.length))).toEqual([0, 1]);
   });
 
   it('blames the join if the servers are not known in time', () => {
-    const { clock, ends } = ask();
+    const { ends } = ask();
     clock.advance(1_000);
     expect(ends).toMatchObject([{ message: expect.stringContaining('has not joined its cluster within 1000 ms') }]);
   });
@@ -85,32 +91,30 @@ describe('a repeated question', () => {
 
 /** A snapshot is a text here. Its import pauses at each `.`, and lacks a packet if it has a `?`. */
 function createTransfer() {
-  const clock = new VirtualNetwork();
-  const node = { clock, maxMessageBytes: 264, members: () => [{ id: 'a' }] };
-  const link = {
-    ask: vi.fn<(...args) => unknown>(),
-    tell: vi.fn<(...args) => unknown>(),
-    errors: { add: vi.fn<(...args) => unknown>() },
-  };
+  const link = linkOn(node);
   const imported = [];
   const transfer = new SessionTransfer(node, link, 5_000, new FetchedPackets(node, 1e6), function* (snapshot) {
     const text = snapshot.toString();
     for (const character of text) if (character === '.') yield;
     imported.push(text);
-    return { isLatest: text === 'latest', lacking: text.includes('?') ? [...'xyz'] : [] };
+    return {
+      isLatest: text === 'latest',
+      lacking: text.includes('?') ? Array.from({ length: 26 }, (_, i) => `a.${i}`) : [],
+    };
   });
   const receive = (text, index = 0, count = 1) => transfer.receiveHandover('a', [index, count, Buffer.from(text)]);
-  return { clock, node, link, transfer, imported, receive };
+  return { link, transfer, imported, receive };
 }
 
 describe('a handover', () => {
-  it('begins with an empty part, fits the message limit, and logs a failure', () => {
+  it('begins with an empty part, fits the message limit, and logs a failure', async () => {
     const { link, transfer } = createTransfer();
-    transfer.handOver(new Uint8Array(100));
+    await cluster.outcome(node.close());
+    transfer.handOver(new Uint8Array(1_000));
     const parts = link.tell.mock.calls.map(([, , [index, count, bytes]]) => `${index}/${count}: ${bytes.length}`);
-    expect(parts).toEqual(['0/3: 0', '1/3: 64', '2/3: 36']);
-    link.tell.mock.lastCall[3](new Error('Full.'));
-    expect(link.errors.add.mock.calls).toEqual([['GWYH_SOCKETIO_RECOVERY_FAILED', expect.stringMatching(/Full\.$/)]]);
+    expect(parts).toEqual(['0/3: 0', '1/3: 824', '2/3: 176']);
+    await clock.run(0);
+    expect(cluster.warnings).toEqual([expect.stringMatching(/did not reach .*closed.*GWYH_SOCKETIO_RECOVERY_FAILED/)]);
   });
 
   it('is dropped if a part is missing, or if its sender has fallen silent', () => {
@@ -126,7 +130,7 @@ describe('a handover', () => {
   });
 
   it('is imported a step per millisecond, in order, and at once when the server closes', () => {
-    const { clock, transfer, imported, receive } = createTransfer();
+    const { transfer, imported, receive } = createTransfer();
     for (const text of ['a..', 'b', 'c...']) receive(text);
     expect([0, 1, 1].map(ms => (clock.advance(ms), imported.length))).toEqual([0, 0, 2]);
     transfer.finishImports();
@@ -145,8 +149,7 @@ it.each([
   ['the packets do not come', false, ({ answer, end }) => (answer('?'), end()), 3_000],
   ['the holder of the packets fails', false, ({ answer, end, fail }) => (answer('?'), end(), fail()), 1_000],
 ])('the search for a session ends in its time if %s', async (_, hasCopy, happen, ms) => {
-  const { clock, link, transfer, receive } = createTransfer();
-  clock.advance(10_000);
+  const { link, transfer, receive } = createTransfer();
   const startedAt = clock.now();
   const fetching = transfer.fetch([], startedAt + 3_000, () => hasCopy);
   const [[, , , , { item, end }]] = link.ask.mock.calls;
@@ -162,7 +165,7 @@ it('a search asks for as many packets as fit a message, and imports nothing afte
   const [[, , , , { item }]] = link.ask.mock.calls;
   for (const text of ['?', 'latest', 'older']) item([0, 1, Buffer.from(text)], 'a');
   expect([link.ask.mock.lastCall[2], imported]).toEqual([
-    ['a', ['x', 'y']],
+    ['a', Array.from({ length: 25 }, (_, i) => `a.${i}`)],
     ['?', 'latest'],
   ]);
 });
