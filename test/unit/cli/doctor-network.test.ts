@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { checkHandshake, checkOtherSeeds, checkSeeds } from '../../../lib/cli/doctor/join-checks.js';
 import { checkPaths, PathTests } from '../../../lib/cli/doctor/path-checks.js';
+import { GwyhInspector } from '../../../lib/runtime/index.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const linesOf = findings => findings.map(({ level, check, message }) => `${level} ${check}: ${message}`);
 const names = (length: number) => Array.from({ length }, (_, i) => String(i));
@@ -46,9 +48,13 @@ it.each([
   [100, '50', ['74', '98', '22', '46']],
 ])('among %i members, the paths from member %s lead to this host and to %j', async (count, from, targets) => {
   const members = names(count).map(id => ({ id }));
-  const paths = new PathTests({ checkPath: async () => 'ok' }, 'self', members);
+  const cluster = new NodeCluster();
+  const [node] = await cluster.add(1);
+  const paths = new PathTests(new GwyhInspector(node), 'self', members);
   paths.from(from);
-  expect((await paths.results()).map(({ ends }) => ends)).toEqual([
+  const results = await cluster.outcome(paths.results());
+  expect(new Set(results.map(({ state }) => state))).toEqual(new Set(['untested']));
+  expect(results.map(({ ends }) => ends)).toEqual([
     ...names(count).map(to => ['self', to]),
     ...['self', ...targets].map(to => [from, to]),
   ]);
@@ -56,7 +62,7 @@ it.each([
 
 it.each([
   [
-    ['ok', undefined],
+    ['ok', 'untested'],
     [
       'ok reachability: Members that answer: 1, on all 1 tested paths.',
       'warn reachability: Could not test a -> this host.',
@@ -71,10 +77,11 @@ it.each([
     ],
   ],
   [['unreachable', 'unreachable'], ['fail reachability: No answer on 2 of 2 paths: this host -> a, a -> this host.']],
-])('paths to and from a member that are %j give their findings', async (states, lines) => {
+])('paths to and from a member that are %j give their findings', (states, lines) => {
   const member = { id: 'a', address: 'a' };
-  const checkPath = async from => states[Number(from === 'a')] ?? Promise.reject(new Error('No answer.'));
-  const paths = new PathTests({ checkPath }, 'self', [member]);
-  paths.from('a');
-  expect(linesOf(checkPaths(await paths.results(), 'self', [{ member }]))).toEqual(lines);
+  const results = [
+    { ends: ['self', 'a'], state: states[0] },
+    { ends: ['a', 'self'], state: states[1] },
+  ];
+  expect(linesOf(checkPaths(results, 'self', [{ member }]))).toEqual(lines);
 });

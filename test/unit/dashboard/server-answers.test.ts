@@ -52,12 +52,13 @@ it('runs the action of the named member, and answers with its text', async () =>
 });
 
 it('sends a probe for the page and for the application', async () => {
-  const { ask, dashboard, snapshot } = await open();
-  vi.spyOn(GwyhInspector.prototype, 'probe').mockResolvedValue('p');
-  expect(await ask('POST', '/probe?member=a')).toMatchObject({ status: 200, body: '' });
-  expect((await snapshot()).probe.originId).toBe('a');
-  await dashboard.probe('b');
-  expect((await snapshot()).probe.originId).toBe('b');
+  const { cluster, node, ask, dashboard, snapshot } = await open();
+  const [other] = await cluster.add(1);
+  await cluster.outcome(dashboard.probe(other.id));
+  expect((await snapshot()).probe.originId).toBe(other.id);
+  const posting = ask('POST', `/probe?member=${node.id}`);
+  await expect.poll(() => cluster.pass(50).then(snapshot)).toMatchObject({ probe: { originId: node.id } });
+  expect(await posting).toMatchObject({ status: 200, body: '' });
 });
 
 it.each([false, true])(

@@ -12,7 +12,7 @@ function setUp(statistics = {}) {
   const cluster = new NodeCluster();
   const node = cluster.create({ service: 'shop' });
   const registry = new Registry();
-  vi.spyOn(node, 'statistics').mockReturnValue({ patterns: [], avoided: [], ...statistics });
+  vi.spyOn(node, 'statistics').mockReturnValue({ ...node.statistics(), ...statistics });
   const remove = registerGwyhMetrics({ node }, { registry });
   const read = async name => {
     const { values } = await registry.getSingleMetric(`gwyh_${name}`).get();
@@ -79,23 +79,19 @@ it('exports the start in seconds, only drops as drops, and nothing of a cache or
 });
 
 it("exports a cache's state, reasons and size", async () => {
-  const { node, read } = setUp();
+  const { cluster, node, read } = setUp();
   const cache = new GwyhCache(node);
-  const bus = InvalidationBus.find(node);
-  const status = {
-    ...bus.status()[0],
-    state: 'behind',
-    flushes: { gap: 2 },
-    invalidationsSent: 3,
-    invalidationsReceived: 4,
-  };
-  vi.spyOn(bus, 'status').mockReturnValue([status]);
+  await node.start();
+  await cache.wrap('before the join', () => 1);
+  const [other] = await cluster.add(1);
+  await cache.invalidate(['a', 'b']);
+  await cluster.outcome(new GwyhCache(other).invalidate('c', { confirm: true }));
+  InvalidationBus.find(node).freshness.opened({});
   expect([await read('cache_behind'), await read('cache_partitioned')]).toEqual([['1'], ['0']]);
-  expect(await read('cache_flushes_by_reason_total')).toEqual(['cache=GwyhCache reason=gap 2']);
-  expect(await read('cache_invalidations_sent_total')).toEqual(['cache=GwyhCache 3']);
-  expect(await read('cache_invalidations_received_total')).toEqual(['cache=GwyhCache 4']);
+  expect(await read('cache_flushes_by_reason_total')).toContain('cache=GwyhCache reason=join 1');
+  expect(await read('cache_invalidations_sent_total')).toEqual(['cache=GwyhCache 2']);
+  expect(await read('cache_invalidations_received_total')).toEqual(['cache=GwyhCache 1']);
   for (const name of ['cache_entries', 'cache_bytes']) expect(await read(name)).toEqual(['cache=GwyhCache 0']);
-  cache.close();
 });
 
 it('gives the name of a closed or removed node to the next, which an earlier removal leaves alone', async () => {
