@@ -1,5 +1,7 @@
+import assert from 'node:assert/strict';
 import { decode } from '@msgpack/msgpack';
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
+import { Handshakes } from '../../../lib/engine/crypto/handshake/handshakes.js';
 import { createSession } from '../../../lib/engine/crypto/handshake/session-keys.js';
 import type { SessionRole } from '../../../lib/engine/crypto/session.js';
 import { SessionTable } from '../../../lib/engine/crypto/session-table.js';
@@ -9,6 +11,7 @@ import type { Endpoint } from '../../../lib/engine/base/endpoint.js';
 import type { NodeId } from '../../../lib/engine/base/node-id.js';
 import type { Peer } from '../../../lib/engine/peers/peer.js';
 import { PeerTable } from '../../../lib/engine/peers/peer-table.js';
+import { Transmits } from '../../../lib/engine/peers/transmits.js';
 import { MessagePackReader } from '../../../lib/engine/wire/message-pack-reader.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { pack } from './insider.js';
@@ -50,6 +53,8 @@ export class EngineLab {
   /** Peers whose service timer fired, in order. */
   readonly serviced: Peer[] = [];
   private secrets = 0;
+  private ownHandshakes: Handshakes | undefined;
+  private ownTransmits: Transmits | undefined;
 
   constructor(overrides: Partial<EngineOptions> = {}, onService?: (peer: Peer, now: number) => void) {
     this.context = new EngineContext(engineOptions(overrides));
@@ -60,6 +65,17 @@ export class EngineLab {
       onService?.(peer, now);
     };
     this.peers = new PeerTable(this.context, this.sessions, { serviceDue: service, linkAdded: () => undefined });
+  }
+
+  /** Nobody answers them. They draw their own random bytes, so that a dial changes no other choice. */
+  get handshakes(): Handshakes {
+    const { id: nodeId, wallClock } = this.context.options;
+    const options = { nodeId, keyring, wallClock, sessions: this.sessions, payload: () => new Uint8Array() };
+    return (this.ownHandshakes ??= new Handshakes({ ...options, random: new SeededRandom(2).fill }));
+  }
+
+  get transmits(): Transmits {
+    return (this.ownTransmits ??= new Transmits(this.context, this.peers, this.handshakes));
   }
 
   /** A session as a handshake leaves it. */
@@ -104,6 +120,23 @@ export class EngineLab {
   advanceTo(until: number): void {
     const { timers } = this.context;
     while (timers.deadline() <= until) timers.fireDue(timers.deadline());
+  }
+}
+
+/** Tells the listener of each call of a part's method, which still runs. */
+export function tap(part: object, method: string, listener: (...args) => unknown): void {
+  const original = part[method].bind(part);
+  part[method] = (...args) => {
+    listener(...args);
+    return original(...args);
+  };
+}
+
+/** Holds members of a real part at values that would take long to reach. Fails if the part has no such member. */
+export function pin(part: object, members: object): void {
+  for (const [name, value] of Object.entries(members)) {
+    assert.ok(name in part, `${part.constructor.name} has no member "${name}".`);
+    Object.defineProperty(part, name, { value, configurable: true, writable: true });
   }
 }
 

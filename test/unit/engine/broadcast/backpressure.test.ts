@@ -12,7 +12,7 @@ import { OriginStream } from '../../../../lib/engine/broadcast/stream/origin-str
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { ForwardingMode } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
+import { EngineLab, idOf, pin } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
 let room: Backpressure;
@@ -100,7 +100,7 @@ describe('a local message', () => {
 
     it('waits, unless a full link leads to a member that is not followed', () => {
       expect(isThere()).toBe(false);
-      room.setsPace = id => id !== links[0]!.id;
+      pin(room, { setsPace: id => id !== links[0]!.id });
       expect(isThere()).toBe(true);
     });
 

@@ -10,6 +10,7 @@ import { MAX_HOPS, MAX_SCOPE_ZONES } from '../../../../lib/engine/wire/segment-f
 import type { VirtualNode } from '../../../support/engine/virtual-cluster.js';
 import { pack, sendRaw, startPair } from '../../../support/engine/insider.js';
 import { BroadcastLab, ORIGIN as BROADCAST_ORIGIN, takeFrom } from './broadcast-lab.js';
+import { pin } from '../../../support/engine/engine-lab.js';
 
 const ORIGIN = new Uint8Array(16).fill(9);
 const OTHER = new Uint8Array(16).fill(10);
@@ -193,7 +194,7 @@ describe('a small message of a quiet stream', () => {
 
   it('goes to no feed while the budget is empty, whether the feeds have failed or are silent', () => {
     const lab = new BroadcastLab();
-    lab.context.gossipBudget.canPay = () => false;
+    pin(lab.context.gossipBudget, { canPay: () => false });
     const feed = lab.feed(2);
     lab.segment(lab.link(1), 1, 1);
     lab.advanceTo(100);

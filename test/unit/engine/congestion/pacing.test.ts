@@ -6,6 +6,7 @@ import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 import { RunLimit } from '../../../../lib/engine/congestion/run-limit.js';
 import { SendHistory } from '../../../../lib/engine/congestion/send-history.js';
 import { TokenBucket } from '../../../../lib/engine/congestion/token-bucket.js';
+import { pin } from '../../../support/engine/engine-lab.js';
 
 let heartbeats, flow, counter, roundTripMs;
 
@@ -223,7 +224,7 @@ describe('a flow', () => {
 
   it('on a fast link saves up a burst of 4 ms', () => {
     send(0, 1);
-    flow.control.onRound = () => (flow.control.rate = 6_000);
+    pin(flow.control, { onRound: () => (flow.control.rate = 6_000) });
     report(40);
     expect([send(45), flow.rate]).toEqual([20, 6_000]);
   });
@@ -235,7 +236,7 @@ describe('a flow', () => {
     'on a path that drops early (%s) sends %i datagrams after a stall, and its rounds skip %j ms',
     (dropsEarly, count, ms) => {
       const skipped = [];
-      flow.control.onRound = ({ skippedMs }) => skipped.push(Math.round(skippedMs));
+      pin(flow.control, { onRound: ({ skippedMs }) => skipped.push(Math.round(skippedMs)) });
       send(0, 1);
       flow.control.dropsEarly = dropsEarly;
       report(40);
@@ -255,7 +256,7 @@ describe('a flow', () => {
     send(0, 1);
     report(40, { window: 1 });
     flow.control.rate = rate;
-    flow.control.onRound = () => (flow.control.rate = 2 * rate);
+    pin(flow.control, { onRound: () => (flow.control.rate = 2 * rate) });
     for (let i = 0; i < 60; i++) flow.sent(1, counter++, 1_200, false, 40);
     flow.readyAt(41);
     report(80);
@@ -273,7 +274,7 @@ describe('a flow', () => {
   it('goes on at its old rate at once when a stall has caused the report timeout', () => {
     const since = block();
     for (let now = since; now < since + 1_100; now += 30) flow.readyAt(now);
-    flow.control.onRound = () => {};
+    pin(flow.control, { onRound: () => {} });
     flow.onReport(1, { counter: counter - 1, received: counter, arrivedAt: 120, window: 1e7 }, 1, 1_200, 1_060);
     send(1_200);
     expect(flow.rate).toBe(300);

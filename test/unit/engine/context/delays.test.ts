@@ -6,6 +6,7 @@ import { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
 import { areHandlersBusy } from '../../../../lib/engine/context/engine-options.js';
 import { MemberDelays } from '../../../../lib/engine/context/member-delays.js';
 import { OverdueInput } from '../../../../lib/engine/context/overdue-input.js';
+import { EngineLab, pin } from '../../../support/engine/engine-lab.js';
 
 /** A starved node whose answers have just taken this long, at the time 0. */
 function swamped(waitedMs) {
@@ -127,9 +128,10 @@ describe('a swamped node', () => {
 
 /** The times at which the node raises `missed`. It is ready at the given times. */
 function reported(ownDelay, times, readyAt = times) {
-  const events = [];
-  const input = new OverdueInput({ ownDelay, events });
-  const raised = times.filter(now => (input.review(readyAt.includes(now), now), events.length > 0 && events.pop()));
+  const { context } = new EngineLab();
+  pin(context.ownDelay, ownDelay);
+  const [input, { events }] = [new OverdueInput(context), context];
+  const raised = times.filter(now => (input.review(readyAt.includes(now), now), events.length > 0 && events.shift()));
   return raised;
 }
 

@@ -3,8 +3,9 @@ import { Liveness } from '../../../../lib/engine/membership/liveness.js';
 import { LocalHealth } from '../../../../lib/engine/membership/local-health.js';
 import { Membership } from '../../../../lib/engine/membership/membership.js';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
+import { Heartbeats } from '../../../../lib/engine/peers/heartbeats.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import { EngineLab, endpointOf, frameReader, framesTo, idOf, tap, pin } from '../../../support/engine/engine-lab.js';
 
 /** This node is 0x80, so its ring neighbours are 0x70 and 0x90. */
 const MEMBERS = [0x10, 0x20, 0x30, 0x40, 0x70, 0x90];
@@ -19,21 +20,16 @@ function start(members = MEMBERS) {
 
   const listener = { membersChanged: ignore, memberSuspected: ignore, handshakeNeeded: () => told.push('others') };
   membership = new Membership(lab.context, lab.peers, health, 1, listener);
-  handshakes = { dial: (_now, endpoint) => dials.push(endpoint), isAnsweredSince: () => false };
-  liveness = new Liveness(
-    lab.context,
-    lab.peers,
-    membership,
-    health,
-    handshakes,
-    { ping: ({ id }) => pings.push(numberOf(id)) },
-    {
-      peerLost: peer => [told.push('lost'), lab.peers.remove(peer)],
-      memberUnreachable: () => told.push('unreachable'),
-      memberReachable: () => told.push('reachable'),
-      memberProbed: (_, isReached) => told.push(isReached ? 'ack' : 'nack'),
-    },
-  );
+  ({ handshakes } = lab);
+  const heartbeats = new Heartbeats(lab.context, lab.peers, { membership, isReady: () => true, heartbeatSent: ignore });
+  tap(handshakes, 'dial', (_now, endpoint) => dials.push(endpoint));
+  tap(heartbeats, 'ping', ({ id }) => pings.push(numberOf(id)));
+  liveness = new Liveness(lab.context, lab.peers, membership, health, handshakes, heartbeats, {
+    peerLost: peer => [told.push('lost'), lab.peers.remove(peer)],
+    memberUnreachable: () => told.push('unreachable'),
+    memberReachable: () => told.push('reachable'),
+    memberProbed: (_, isReached) => told.push(isReached ? 'ack' : 'nack'),
+  });
   for (const number of members) learn(number);
 }
 
@@ -59,8 +55,13 @@ describe('a silent member', () => {
     ['the silence has outlasted that stall', () => health.woke(0, 300), 6_000, 1],
     ['it has announced a delay', () => lab.context.memberDelays.record(idOf(0x10), 2, 0), 1_999, 0],
     ['this node suspects it already', () => learn(0x10, 'suspect', 0x80), 0, 0],
-    ['it answers a Hello', () => (handshakes.isAnsweredSince = () => true), 0, 0],
-    ['it answers a Hello but not its session', () => [link(0x10), (handshakes.isAnsweredSince = () => true)], 0, 1],
+    ['it answers a Hello', () => pin(handshakes, { isAnsweredSince: () => true }), 0, 0],
+    [
+      'it answers a Hello but not its session',
+      () => [link(0x10), pin(handshakes, { isAnsweredSince: () => true })],
+      0,
+      1,
+    ],
   ])('is probed unless its silence is explained or settled: %s', (_, prepare, now, inquiries) => {
     prepare();
     liveness.silent(idOf(0x10), 100, 100 + now);

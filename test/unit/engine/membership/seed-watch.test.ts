@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
 import { SeedWatch } from '../../../../lib/engine/membership/seed-watch.js';
 import { Seeds } from '../../../../lib/engine/membership/seeds.js';
-import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
+import { EngineLab, endpointOf, idOf, tap } from '../../../support/engine/engine-lab.js';
 
 /** This node's id is 0x80, so the member at the seed ranks after it. */
 const [SEED, OCCUPANT] = [endpointOf(0x90), idOf(0x90)];
@@ -11,8 +11,10 @@ let lab, table, seeds, watch, readiness, hails, dials;
 
 function start(options = {}) {
   [lab, table, readiness, hails, dials] = [new EngineLab(options), new MemberTable(), { wasEverReady: true }, [], []];
-  seeds = new Seeds(lab.context, lab.peers, table, { dial: (at, to) => dials.push({ at, to }) });
-  watch = new SeedWatch(lab.context, lab.peers, table, seeds, { hail: (...args) => hails.push(args) }, readiness);
+  tap(lab.handshakes, 'dial', (at, to) => dials.push({ at, to }));
+  tap(lab.handshakes, 'hail', (...args) => hails.push(args));
+  seeds = new Seeds(lab.context, lab.peers, table, lab.handshakes);
+  watch = new SeedWatch(lab.context, lab.peers, table, seeds, lab.handshakes, readiness);
   seeds.set([SEED], 0);
 }
 

@@ -8,7 +8,7 @@ import {
   Seeds,
   VACANT_SEED_MS,
 } from '../../../../lib/engine/membership/seeds.js';
-import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
+import { EngineLab, endpointOf, idOf, tap } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
 let table: MemberTable;
@@ -19,12 +19,8 @@ function startSeeds(overrides: ConstructorParameters<typeof EngineLab>[0] = {}):
   lab = new EngineLab(overrides);
   dialled = [];
   table = new MemberTable();
-  seeds = new Seeds(lab.context, lab.peers, table, {
-    dial: (at, to) => {
-      dialled.push({ to: formatEndpoint(to), at });
-      return 'started';
-    },
-  });
+  tap(lab.handshakes, 'dial', (at, to) => dialled.push({ to: formatEndpoint(to), at }));
+  seeds = new Seeds(lab.context, lab.peers, table, lab.handshakes);
 }
 
 beforeEach(() => startSeeds());

@@ -5,6 +5,8 @@ import { leastUseful, REVIEW_MS } from '../../../../lib/engine/overlay/feed-revi
 import { AVOID_MS } from '../../../../lib/engine/overlay/feeds.js';
 import { READY_TIMEOUT_MS, Readiness } from '../../../../lib/engine/overlay/readiness.js';
 import { rendezvousScore } from '../../../../lib/engine/overlay/rendezvous.js';
+import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
+import { Seeds } from '../../../../lib/engine/membership/seeds.js';
 import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 import { silence } from '../broadcast/gossip-lab.js';
 import { FeedsLab } from './feeds-lab.js';
@@ -331,7 +333,8 @@ function readinessWith(rolesOfEach, isObserver = false) {
     Object.assign(peer.roles, roles);
     lab.peers.refreshLink(peer);
   });
-  const readiness = new Readiness(lab.context, lab.peers, { answersUntil: () => Infinity }, () => {});
+  const seeds = new Seeds(lab.context, lab.peers, new MemberTable(), lab.handshakes);
+  const readiness = new Readiness(lab.context, lab.peers, seeds, () => {});
   readiness.update(0);
   return readiness;
 }

@@ -14,7 +14,7 @@ let changes: number[];
 function startWithSeeds(...numbers: number[]): void {
   lab = new EngineLab();
   changes = [];
-  seeds = new Seeds(lab.context, lab.peers, new MemberTable(), { dial: () => 'started' });
+  seeds = new Seeds(lab.context, lab.peers, new MemberTable(), lab.handshakes);
   seeds.set(numbers.map(endpointOf), 0);
   lab.advanceTo(0);
   readiness = new Readiness(lab.context, lab.peers, seeds, now => changes.push(now));

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { HeartbeatSchedule } from '../../../../lib/engine/peers/heartbeat-schedule.js';
 import { Heartbeats } from '../../../../lib/engine/peers/heartbeats.js';
 import { BRIDGE_SHIFT, DELAY_SHIFT, Frame, Role } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import { EngineLab, endpointOf, frameReader, framesTo, idOf, pin } from '../../../support/engine/engine-lab.js';
 
 let lab, heartbeats, listener, peer, counter;
 
@@ -47,7 +47,7 @@ function reply(roles, now, token = peer.heartbeat.unanswered.latest) {
 }
 
 const announce = (seconds, { id } = peer, now = 0) => lab.context.memberDelays.record(id, seconds, now);
-const setOwnDelay = value => Object.defineProperty(lab.context.ownDelay, 'seconds', { value, configurable: true });
+const setOwnDelay = value => pin(lab.context.ownDelay, { seconds: value });
 
 describe('an own delay', () => {
   it('is announced to the peers that are not swamped, and its end to all', () => {

@@ -3,20 +3,19 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { acceptResponse } from '../../../../lib/engine/peers/path-validation.js';
 import { ReceiverReports } from '../../../../lib/engine/peers/receiver-reports.js';
-import { Transmits } from '../../../../lib/engine/peers/transmits.js';
-import { EngineLab, endpointOf, frameReader } from '../../../support/engine/engine-lab.js';
+import { EngineLab, endpointOf, frameReader, pin } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
 
-let lab, transmits, peer, hellos;
+let lab, transmits, peer;
 
 /** The peer is on a fast link that never holds data back. */
 beforeEach(() => {
-  [lab, hellos] = [new EngineLab(), []];
-  transmits = new Transmits(lab.context, lab.peers, { nextTransmit: () => hellos.shift() });
+  lab = new EngineLab();
+  ({ transmits } = lab);
   peer = lab.meet(1);
   peer.flow.control.start(1_000);
-  Object.assign(peer.flow, { readyAt: now => now, shouldRequestReport: () => false });
-  peer.runLimit.maxLength = () => 64;
+  pin(peer.flow, { readyAt: now => now, shouldRequestReport: () => false });
+  pin(peer.runLimit, { maxLength: () => 64 });
 });
 
 /** Queues frames that make datagrams of these sizes. */
@@ -69,7 +68,7 @@ describe('a run', () => {
   });
 
   it('is cut at the limit of its peer, which learns where each one begins', () => {
-    peer.runLimit.maxLength = () => 3;
+    pin(peer.runLimit, { maxLength: () => 3 });
     const onRun = vi.spyOn(peer.runLimit, 'onRun');
     queue(Array(7).fill(1_000));
     expect(drain().map(run => run.length)).toEqual([3, 3, 1]);
@@ -88,7 +87,7 @@ describe('a run', () => {
   it.each([
     ['the socket takes none', () => {}, Priority.event, false, 3],
     ['the link is slow', () => (peer.flow.control.rate = 399), Priority.event, true, 3],
-    ['the limit is one', () => (peer.runLimit.maxLength = () => 1), Priority.event, true, 3],
+    ['the limit is one', () => pin(peer.runLimit, { maxLength: () => 1 }), Priority.event, true, 3],
     ['a slow link carries unicast', () => (peer.flow.control.rate = 399), Priority.unicast, true, 1],
   ])('needs a socket, a limit and a rate that allow it: %s', (_, prepare, priority, takesRuns, count) => {
     prepare();
@@ -110,13 +109,14 @@ describe('a datagram', () => {
     const [remote, observer] = [2, 3].map(number => lab.meet(number, { zone: 'there' }));
     lab.peers.describe(remote, { isObserver: false, usesBridges: false });
     lab.peers.describe(observer, { isObserver: true, usesBridges: false });
-    hellos.push({ to: endpointOf(9), datagram: new Uint8Array(30) });
+    lab.handshakes.dial(0, endpointOf(9));
     [peer, remote, observer].forEach((to, i) => queue([100 * 2 ** i], Priority.control, to));
     transmits.sendAlone(peer, new Uint8Array(26), 0);
-    expect(drain().flat()).toEqual([50, 30, 100, 200, 400]);
+    const [first, hello, ...rest] = drain().flat();
+    expect([first, ...rest]).toEqual([50, 100, 200, 400]);
     expect(lab.context.counters).toMatchObject({
       datagramsSent: 5,
-      bytesSent: 780,
+      bytesSent: 750 + hello,
       bytesSentWithinZone: 150,
       bytesSentAcrossZones: 200,
     });
@@ -152,7 +152,7 @@ describe('a datagram', () => {
   });
 
   it('leaves out a frame that the path is known to drop, and has the path checked again', () => {
-    Object.assign(peer.datagramSize, { isKnownToFail: bytes => bytes > 900, wantLarger: vi.fn<() => void>() });
+    pin(peer.datagramSize, { isKnownToFail: bytes => bytes > 900, wantLarger: vi.fn<() => void>() });
     queue([901, 900]);
     expect([drain(), lab.context.counters.drops.too_long]).toEqual([[[900]], 1]);
     expect(peer.datagramSize.wantLarger).toHaveBeenCalledOnce();
@@ -184,7 +184,7 @@ describe('a receiver report', () => {
   });
 
   it('raises an event when it proves that the path drops runs', () => {
-    peer.runLimit.onReport = () => true;
+    pin(peer.runLimit, { onReport: () => true });
     report(new ReceiverReports(lab.context, lab.peers));
     expect(lab.context.events.toArray()).toEqual([{ type: 'runs_dropped', id: peer.id }]);
   });
@@ -201,7 +201,9 @@ describe('a receiver report', () => {
 /** The frames of each datagram that leaves. */
 function sealed() {
   const plaintexts = [];
-  peer.current.seal = (datagram, length) => (plaintexts.push(datagram.slice(24, 24 + length)), datagram.length);
+  pin(peer.current, {
+    seal: (datagram, length) => (plaintexts.push(datagram.slice(24, 24 + length)), datagram.length),
+  });
   drain();
   return plaintexts.map(bytes => [...decodeMulti(bytes)]);
 }
@@ -237,7 +239,7 @@ it.each([
     [712, 712],
   ],
 ])('the frames %j share a datagram above the base size only if all are new broadcasts', (names, sizes) => {
-  Object.defineProperty(peer.datagramSize, 'bytes', { value: 1_452 });
+  pin(peer.datagramSize, { bytes: 1_452 });
   for (const name of names) queue([712], Priority[name]);
   expect(drain(false).flat()).toEqual(sizes);
 });
@@ -258,7 +260,7 @@ it('lone frames go on in new memory when theirs is used up', () => {
 });
 
 it('control frames do not wait for the timer of paced data', () => {
-  peer.flow.readyAt = () => 50;
+  pin(peer.flow, { readyAt: () => 50 });
   queue([500]);
   expect(drain()).toEqual([]);
   queue([1_000, 1_000], Priority.control);

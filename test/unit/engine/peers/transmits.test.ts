@@ -1,21 +1,18 @@
-import { describe, expect, it } from 'vitest';
-import type { Handshakes } from '../../../../lib/engine/crypto/handshake/handshakes.js';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
-import { Transmits } from '../../../../lib/engine/peers/transmits.js';
-import { EngineLab } from '../../../support/engine/engine-lab.js';
+import { EngineLab, pin } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
 
 const ELSEWHERE = { address: '10.9.9.9', port: 9 };
 
-function transmitsOf(lab: EngineLab): Transmits {
-  const handshakes = { nextTransmit: () => undefined } as unknown as Handshakes;
-  return new Transmits(lab.context, lab.peers, handshakes);
-}
+let lab, transmits;
+beforeEach(() => {
+  lab = new EngineLab();
+  ({ transmits } = lab);
+});
 
 describe('the memory of datagrams that have left', () => {
   it('is used again', () => {
-    const lab = new EngineLab();
-    const transmits = transmitsOf(lab);
     const peer = lab.meet(1);
     const places = [1, 2].map(() => {
       lab.peers.send(peer, Priority.event, pack([99]));
@@ -27,8 +24,6 @@ describe('the memory of datagrams that have left', () => {
   });
 
   it('is not used again while a datagram to another address waits in it', () => {
-    const lab = new EngineLab();
-    const transmits = transmitsOf(lab);
     const peer = lab.meet(1);
     transmits.sendOffPath(peer, ELSEWHERE, pack([99]), 0);
     transmits.reuse();
@@ -40,20 +35,16 @@ describe('the memory of datagrams that have left', () => {
 });
 
 /** A peer on a fast link that takes long runs. */
-function fastPeer(lab: EngineLab) {
+function fastPeer() {
   const peer = lab.meet(1);
-  Object.defineProperty(peer.flow, 'wantsRuns', { value: true });
-  peer.flow.readyAt = now => now;
-  peer.flow.shouldRequestReport = () => false;
-  peer.runLimit.maxLength = () => 64;
+  pin(peer.flow, { wantsRuns: true, readyAt: now => now, shouldRequestReport: () => false });
+  pin(peer.runLimit, { maxLength: () => 64 });
   return peer;
 }
 
 describe('unicast frames above the base size', () => {
   it('leave whole after the size in use has dropped, also at the end of the memory', () => {
-    const lab = new EngineLab();
-    const transmits = transmitsOf(lab);
-    const peer = fastPeer(lab);
+    const peer = fastPeer();
     for (let i = 0; i < 8; i++) transmits.sendOffPath(peer, ELSEWHERE, new Uint8Array(1_000), 0);
     for (let i = 0; i < 7; i++) lab.peers.send(peer, Priority.unicast, new Uint8Array(8_900));
     const sizes = [];
@@ -64,10 +55,8 @@ describe('unicast frames above the base size', () => {
   });
 
   it('share no datagram with a frame that may be a retransmission', () => {
-    const lab = new EngineLab();
-    const transmits = transmitsOf(lab);
-    const peer = fastPeer(lab);
-    Object.defineProperty(peer.datagramSize, 'bytes', { value: 8_952 });
+    const peer = fastPeer();
+    pin(peer.datagramSize, { bytes: 8_952 });
     for (const bytes of [3_000, 1_000]) lab.peers.send(peer, Priority.unicast, new Uint8Array(bytes));
     expect([0, 1].map(() => transmits.next(0, false)?.datagram.length)).toEqual([3_024, 1_024]);
   });

@@ -3,6 +3,7 @@ import { CONFINE_KIND } from '../../../../lib/engine/unicast/message-framing.js'
 import { SendStream } from '../../../../lib/engine/unicast/send-stream.js';
 import { RelayFlag, UNICAST_OVERHEAD } from '../../../../lib/engine/wire/unicast-frames.js';
 import { UnicastLab } from '../../../support/engine/unicast-lab.js';
+import { pin } from '../../../support/engine/engine-lab.js';
 
 /** A connection with a clock, and one link that can relay. */
 function createConnection({ hasSession = true, zone = 'here' } = {}) {
@@ -110,7 +111,7 @@ describe('a connection', () => {
       const { delay } = connection.selector;
       delay.usualMs = undefined;
       // A later direct ack must not win the stream back here.
-      connection.selector.ackedDirectly = () => undefined;
+      pin(connection.selector, { ackedDirectly: () => undefined });
       const frames = Array.from({ length: count }, () => send(10, { content: 'urgentEvent' }).relayed[0]);
       ack(setup[from], frames.at(-1), { lag });
       expect(delay.usualMs !== undefined).toBe(isMeasured);
@@ -169,7 +170,7 @@ describe('a connection', () => {
 
   it('retransmits, and sends no copies, when the budget is empty', () => {
     const { lab, send, wait } = createConnection();
-    lab.budget.canPay = () => false;
+    pin(lab.budget, { canPay: () => false });
     send(10, { content: 'urgentEvent' });
     const { direct, relayed } = wait(999);
     expect(direct).not.toEqual([]);
@@ -272,7 +273,7 @@ it('dials the member when the only relay stops answering', () => {
 
 it('probes a narrow direct path with a frame that fits it', () => {
   const { member, send, bypass } = createConnection();
-  Object.defineProperty(member.datagramSize, 'frameBytes', { value: 500 });
+  pin(member.datagramSize, { frameBytes: 500 });
   bypass();
   const { direct, relayed } = send(3_000);
   expect(direct).toMatchObject([{ size: 500 - UNICAST_OVERHEAD }]);
@@ -306,8 +307,8 @@ describe('a lost frame above the base size', () => {
   it('is one sign that the path has narrowed, in however many pieces it is retransmitted', () => {
     const { member, send, ack, wait } = createConnection();
     const signs = [];
-    Object.defineProperty(member.datagramSize, 'bytes', { value: 8_952 });
-    member.datagramSize.suspect = count => void signs.push(count);
+    pin(member.datagramSize, { bytes: 8_952 });
+    pin(member.datagramSize, { suspect: count => void signs.push(count) });
     send(4_000, { content: 'event' });
     const [later] = send(10).direct;
     ack(member, { number: later.number, end: 1 }, { ranges: [later.end - later.size, later.end] });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { PathSelector } from '../../../../lib/engine/unicast/path-selector.js';
 import { MEMBER, UnicastLab } from '../../../support/engine/unicast-lab.js';
+import { pin } from '../../../support/engine/engine-lab.js';
 
 /** A selector in that state since time 0. The relay has acknowledged frame 2, unless the state is `direct`. */
 function createSelector(state = 'direct', { hasSession = true, zone = 'here' } = {}) {
@@ -143,7 +144,7 @@ describe('probes of the direct path', () => {
   it('start without messages after 500 ms, and lead to a dial after a second', () => {
     const { lab, selector, member, relay } = createSelector('bypassed');
     const suspicions = [];
-    member.datagramSize.suspect = (_, now) => suspicions.push(now);
+    pin(member.datagramSize, { suspect: (_, now) => suspicions.push(now) });
     for (const [index, now] of [849, 1_000].entries()) {
       lab.advanceTo(now);
       selector.ackedVia(relay, 3 + index, now);

@@ -97,7 +97,7 @@ describe('a search for a cold path', () => {
     [true, spread | confined],
   ])('within one zone confines the copies only for a confined stream (%s)', (isConfined, flags) => {
     const { lab, send } = createSearch();
-    lab.zones.set(MEMBER, 'here');
+    lab.learn(MEMBER, 'here');
     expect(send({ name: 'cold' }, 0, isConfined)).toEqual(via(flags, 2, 3));
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { RELAY_LANE } from '../../../../lib/engine/peers/outbox.js';
 import { UNICAST_WINDOW_BYTES } from '../../../../lib/engine/unicast/send-stream.js';
 import { encodeUnicastData, RelayFlag } from '../../../../lib/engine/wire/unicast-frames.js';
-import { framesTo } from '../../../support/engine/engine-lab.js';
+import { framesTo, pin } from '../../../support/engine/engine-lab.js';
 import { frameOf, MEMBER, numberOf, UnicastLab } from '../../../support/engine/unicast-lab.js';
 
 const { dial, spread, confined } = RelayFlag;
@@ -31,13 +31,13 @@ describe('the candidates for a relay', () => {
 
   it('exclude unresponsive links', () => {
     const { links, candidates } = createLab();
-    Object.defineProperty(links[0], 'isUnresponsive', { value: true });
+    pin(links[0], { isUnresponsive: true });
     expect(candidates()).toEqual([3, 4]);
   });
 
   it('are none if the member has departed', () => {
     const { lab, candidates } = createLab();
-    lab.zones.delete(MEMBER);
+    lab.learn(MEMBER, 'there', 'left');
     expect(candidates()).toEqual([]);
   });
 });
@@ -70,8 +70,8 @@ describe('sending through a relay', () => {
   ])('with %i bytes in the outbox queues %i frames', (bytes, frames) => {
     const { lab, links } = createLab();
     const drops = [];
-    lab.context.counters.drop = reason => drops.push(reason);
-    Object.defineProperty(links[0].outbox, 'unicastBytes', { value: bytes, writable: true });
+    pin(lab.context.counters, { drop: reason => drops.push(reason) });
+    pin(links[0].outbox, { unicastBytes: bytes });
     lab.relays.sendData(links[0], MEMBER, 0, frameOf());
     expect([links[0].outbox.frames, drops]).toEqual([frames, frames > 0 ? [] : ['outbox_full']]);
   });
@@ -119,7 +119,7 @@ describe('a relay', () => {
 
   it('does not dial a member that has departed', () => {
     const { lab, forward } = createLab();
-    lab.zones.delete(MEMBER);
+    lab.learn(MEMBER, 'there', 'left');
     forward(dial);
     expect(lab.dials).toEqual([]);
   });

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { MessageQueue } from '../../../../lib/engine/unicast/message-queue.js';
 import { needsRecoveryWindow } from '../../../../lib/engine/unicast/recovery-window.js';
 import { SendStream } from '../../../../lib/engine/unicast/send-stream.js';
+import { EngineLab, pin } from '../../../support/engine/engine-lab.js';
 
 let stream, lost;
 
@@ -160,8 +161,9 @@ it.each([
 ])(
   'a stream on a link of 40 ms with %j slows down by itself at 2 s: %s',
   ({ limitedAt = 0, hasStall, queueMs = 0 }, slows) => {
-    const path = { isFree: () => false, hasRecentStall: () => hasStall, queueMs, shortestRoundTripMs: 40 };
-    expect(needsRecoveryWindow({ limitedAt, path }, 2_000)).toBe(slows);
+    const flow = Object.assign(new EngineLab().meet(1).flow, { limitedAt });
+    pin(flow.path, { hasRecentStall: () => hasStall, queueMs, shortestRoundTripMs: 40 });
+    expect(needsRecoveryWindow(flow, 2_000)).toBe(slows);
   },
 );
 

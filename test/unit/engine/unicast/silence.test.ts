@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { EngineContext } from '../../../../lib/engine/context/engine-context.js';
 import { AckAllowance } from '../../../../lib/engine/unicast/ack-delay.js';
 import { LateAcks } from '../../../../lib/engine/unicast/late-acks.js';
 import { PathDelay } from '../../../../lib/engine/unicast/path-delay.js';
 import { PathMonitor } from '../../../../lib/engine/unicast/path-monitor.js';
 import { RetransmissionTimers } from '../../../../lib/engine/unicast/retransmission-timers.js';
+import { PathSelector } from '../../../../lib/engine/unicast/path-selector.js';
+import { UnicastLab } from '../../../support/engine/unicast-lab.js';
 
 let path, changes;
 
@@ -109,11 +110,12 @@ describe('the retransmission timers', () => {
   const peer = { roundTrip: { smoothedMs: 50 }, current: { answeredAfterMs: 70 } };
   const stream = { roundTrip: { smoothedMs: 100, deviationMs: 5 }, oldestSentAt: 0 };
   const unmeasured = { roundTrip: { deviationMs: 0 } };
-  let context, selector, acks, lateAcks, timers;
+  let lab, context, selector, acks, lateAcks, timers;
 
   beforeEach(() => {
-    context = new EngineContext({ id: 'self' });
-    selector = { roundTripMs: 40, delay: { lastMs: 0 } };
+    lab = new UnicastLab();
+    ({ context } = lab);
+    selector = new PathSelector('member', context, lab.peers, lab);
     acks = new AckAllowance();
     lateAcks = new LateAcks();
     timers = new RetransmissionTimers('member', selector, path, acks, lateAcks, context);
@@ -130,7 +132,7 @@ describe('the retransmission timers', () => {
   });
 
   it('wait 1.5 round trips for a distant handshake', () => {
-    selector.roundTripMs = 400;
+    lab.roundTripMs = 400;
     expect(timers.dialRetryMs).toBe(600);
   });
 

@@ -3,12 +3,13 @@ import { LateAcks } from '../../../../lib/engine/unicast/late-acks.js';
 import { PathSelector } from '../../../../lib/engine/unicast/path-selector.js';
 import { Speculation } from '../../../../lib/engine/unicast/speculation.js';
 import { frameOf, MEMBER, numberOf, UnicastLab } from '../../../support/engine/unicast-lab.js';
+import { pin } from '../../../support/engine/engine-lab.js';
 
 /** Link 2 is in this node's zone, and link 3 in a third. */
 function createSpeculation({ hasSession = true, isLink = false, hasKeys = false, ms = 40 } = {}) {
   const lab = new UnicastLab();
   lab.roundTripMs = ms;
-  lab.early.hasKeys = hasKeys;
+  if (hasKeys) lab.keepEarlyKeys();
   const member = hasSession ? lab.connect({ isSubscriber: isLink }) : undefined;
   // The session stays certain for a minute.
   if (member !== undefined) member.unicastAt = 0;
@@ -17,7 +18,7 @@ function createSpeculation({ hasSession = true, isLink = false, hasKeys = false,
   const lateAcks = new LateAcks();
   const speculation = new Speculation(MEMBER, lab.context, lab.peers, lab, selector, lateAcks);
   const searches = [];
-  speculation.search.send = (occasion, _, peers) => searches.push({ ...occasion, links: peers.map(numberOf) });
+  pin(speculation.search, { send: (occasion, _, peers) => searches.push({ ...occasion, links: peers.map(numberOf) }) });
   /** The search that a frame makes. */
   const send = (now = 0, isPrompt = true) => {
     speculation.sendCopies(frameOf(100, isPrompt), now);
@@ -33,7 +34,7 @@ function createSpeculation({ hasSession = true, isLink = false, hasKeys = false,
 
 const PRESSURES = [
   ['congestion', ({ lateAcks }) => [lateAcks.recordQueue(0), lateAcks.recordLoss(0)]],
-  ['an overload of this node', ({ lab }) => (lab.context.overload.isBehind = () => true)],
+  ['an overload of this node', ({ lab }) => pin(lab.context.overload, { isBehind: () => true })],
   ['a rising round trip', ({ selector }) => [40, 80].map(ms => selector.delay.sample(ms, 0))],
 ];
 
@@ -117,18 +118,17 @@ describe('early data', () => {
     lab.spendDownTo(bytes);
     send();
     send();
-    expect(lab.early.sent).toHaveLength(count);
+    expect(lab.sent.early).toHaveLength(count);
   });
 });
 
 /** Sends so many messages of one frame each. Returns how many went as early data, and on the zone route. */
 function sendAhead({ lab, speculation, send }, count: number) {
-  lab.zoneRoute.isOpen = true;
   for (let i = 0; i < count; i++) {
     speculation.planAhead(0);
     send();
   }
-  return [lab.early.sent.splice(0).length, lab.zoneRoute.sent.splice(0).length];
+  return [lab.sent.early.splice(0).length, lab.sent.zoneRoute.splice(0).length];
 }
 
 describe('ahead of a handshake', () => {
@@ -224,7 +224,7 @@ describe('an overdue ack', () => {
 
   it('starts no search that is not due', () => {
     const { speculation } = createSpeculation();
-    speculation.search.isSilenceDue = () => false;
+    pin(speculation.search, { isSilenceDue: () => false });
     speculation.planAfterTimeout(1, 100, true, 0);
     expect(speculation.isSearching).toBe(false);
   });
@@ -287,7 +287,7 @@ it.each([
 ])('with probation %s, a probe of the direct path may use the reserve: %s', (isOnProbation, isPaid) => {
   const { lab, selector, speculation, bypass } = createSpeculation();
   bypass();
-  Object.defineProperty(selector, 'isOnProbation', { value: isOnProbation });
+  pin(selector, { isOnProbation: isOnProbation });
   lab.spendDownTo(8_192);
   expect(speculation.payDirectProbe(100, 0)).toBe(isPaid);
 });

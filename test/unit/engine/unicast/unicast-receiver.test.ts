@@ -1,19 +1,22 @@
 import { decode } from '@msgpack/msgpack';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MessageParser, writeHeader } from '../../../../lib/engine/unicast/message-framing.js';
+import { PathSelector } from '../../../../lib/engine/unicast/path-selector.js';
 import { UnicastReceiver } from '../../../../lib/engine/unicast/unicast-receiver.js';
 import { readUnicastAck } from '../../../../lib/engine/wire/unicast-frames.js';
-import { EngineLab, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import { frameReader, framesTo, idOf, tap } from '../../../support/engine/engine-lab.js';
+import { UnicastLab } from '../../../support/engine/unicast-lab.js';
 
 let lab, member, relay, receiver, alone, relayed, transitions;
 
 beforeEach(() => {
   [alone, relayed, transitions] = [[], [], []];
-  lab = new EngineLab({ onTransition: transition => transitions.push(transition), maxMessageBytes: 1_000 });
+  lab = new UnicastLab({ onTransition: transition => transitions.push(transition), maxMessageBytes: 1_000 });
   [member, relay] = [lab.meet(1), lab.meet(2)];
-  const transmits = { sendAlone: (_, frame) => alone.push(ackOf(decode(frame))) };
-  const relays = { send: (via, { to, frame }) => relayed.push({ via: via.id, to, ...ackOf(decode(frame)) }) };
-  receiver = new UnicastReceiver(member.id, lab.context, lab.peers, { transmits, relays }, { confine() {} });
+  tap(lab.transmits, 'sendAlone', (_, frame) => alone.push(ackOf(decode(frame))));
+  tap(lab.relays, 'send', (via, { to, frame }) => relayed.push({ via: via.id, to, ...ackOf(decode(frame)) }));
+  const selector = new PathSelector(member.id, lab.context, lab.peers, lab);
+  receiver = new UnicastReceiver(member.id, lab.context, lab.peers, lab, selector);
 });
 
 function ackOf(frame) {

@@ -1,11 +1,13 @@
 import { decode } from '@msgpack/msgpack';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
+import { IndirectProbes } from '../../../../lib/engine/membership/indirect-probes.js';
+import { LocalHealth } from '../../../../lib/engine/membership/local-health.js';
 import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
 import { writeHeader } from '../../../../lib/engine/unicast/message-framing.js';
 import { Unicast } from '../../../../lib/engine/unicast/unicast.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import { EngineLab, endpointOf, frameReader, framesTo, idOf, tap, pin } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
 import { CREATED_AT, sessionPair } from '../../../support/engine/session-pair.js';
 
@@ -15,15 +17,12 @@ let lab, table, handshakes, unicast, dials, asked, alone;
 
 function start(options = {}) {
   [lab, table, dials, asked, alone] = [new EngineLab(options), new MemberTable(), [], [], []];
-  handshakes = {
-    pendingDials: 0,
-    dial: (_now, endpoint, id, ms) => (dials.push({ endpoint, id, ms }), 'started'),
-    isAnsweredSince: () => false,
-    cancel() {},
-  };
-  const probes = { request: (helper, id) => asked.push([helper.id, id]) };
-  const transmits = { sendAlone: (_, frame) => alone.push(decode(frame)), sendSealed() {} };
-  unicast = new Unicast(lab.context, lab.peers, table, handshakes, probes, transmits);
+  ({ handshakes } = lab);
+  const probes = new IndirectProbes(lab.context, lab.peers, new LocalHealth(), {});
+  tap(handshakes, 'dial', (_now, endpoint, id, ms) => dials.push({ endpoint, id, ms }));
+  tap(probes, 'request', (helper, id) => asked.push([helper.id, id]));
+  tap(lab.transmits, 'sendAlone', (_, frame) => alone.push(decode(frame)));
+  unicast = new Unicast(lab.context, lab.peers, table, handshakes, probes, lab.transmits);
   learn(1);
 }
 
@@ -212,7 +211,7 @@ describe('a silent member', () => {
     ['others do not reach it', () => {}, false, []],
     ['it is suspect', () => learn(1, { state: 'suspect' }), true, []],
     ['its link still reports', member => (member.flow.path.reportedAt = 1_000), true, []],
-    ['it answers a handshake', () => (handshakes.isAnsweredSince = () => true), true, []],
+    ['it answers a handshake', () => pin(handshakes, { isAnsweredSince: () => true }), true, []],
   ])('is on a cut path only if it is up, and answers only others: %s', (_, prepare, isReached, expected) => {
     prepare(connect(1));
     send();
@@ -223,7 +222,7 @@ describe('a silent member', () => {
 
   it('is probed through two other responsive links, which take turns', () => {
     const links = [1, 2, 3, 4, 5].map(number => link(number));
-    Object.defineProperty(links[2], 'isUnresponsive', { value: true });
+    pin(links[2], { isUnresponsive: true });
     for (const round of [0, 2]) unicast.probeIndirectly(MEMBER, round);
     expect(asked).toEqual([2, 4, 5, 2].map(number => [idOf(number), MEMBER]));
   });
@@ -242,7 +241,7 @@ describe('a silent member', () => {
     lab.context.memberDelays.record(MEMBER, 2, 0);
     for (const id of [MEMBER, idOf(2)]) unicast.dial(id, 0);
     expect(dials).toMatchObject([{ id: MEMBER, ms: 2_100 }]);
-    handshakes.isAnsweredSince = () => true;
+    pin(handshakes, { isAnsweredSince: () => true });
     expect([MEMBER, idOf(2)].map(id => unicast.isAnswering(id, 0))).toEqual([true, false]);
   });
 

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeIdFromBytes } from '../../../../lib/engine/base/node-id.js';
-import { ZoneRoute } from '../../../../lib/engine/unicast/zone-route.js';
 import { MAX_STEPS, STEP_FLAG } from '../../../../lib/engine/wire/unicast-frames.js';
 import { framesTo, idOf } from '../../../support/engine/engine-lab.js';
 import { frameOf, MEMBER, numberOf, UnicastLab } from '../../../support/engine/unicast-lab.js';
@@ -9,7 +8,7 @@ let lab, route, previous;
 
 beforeEach(() => {
   lab = new UnicastLab();
-  route = new ZoneRoute(lab.context, lab.peers, lab.members, lab);
+  route = lab.zoneRoute;
   previous = lab.link(9, { zone: 'third', ms: 81 });
 });
 
@@ -38,13 +37,13 @@ describe('the route to a member of another zone', () => {
 
   it('does not exist within one zone', () => {
     lab.link(2);
-    lab.zones.set(MEMBER, 'here');
+    lab.learn(MEMBER, 'here');
     expect(route.leadsTo(MEMBER)).toBe(false);
   });
 
   it("is chosen by other digits of the member's id at each step", () => {
     const id = '00102'.padEnd(32, '0');
-    lab.zones.set(id, 'there');
+    lab.learn(id, 'there');
     for (const number of [2, 3, 4]) lab.link(number, { ms: number });
     route.send(id, frameOf());
     const sent = taken();
@@ -85,7 +84,7 @@ describe('the route to a member of another zone', () => {
 const drops = () => lab.context.counters.drops;
 
 describe("a node in the member's zone", () => {
-  beforeEach(() => void lab.zones.set(MEMBER, 'here').set(idOf(3), 'here'));
+  beforeEach(() => [MEMBER, idOf(3)].forEach(id => lab.learn(id, 'here')));
 
   it('dials the member, and delivers copies of the frames once, in order', () => {
     const frames = [1, 2].map(byte => relayed(5, MEMBER, byte));
@@ -111,7 +110,7 @@ describe("a node in the member's zone", () => {
 
   it.each([
     ['its handshake would take as long as the way here', () => (lab.roundTripMs = 41)],
-    ['the member has departed', () => (lab.members.isLive = () => false)],
+    ['the member has departed', () => lab.learn(MEMBER, 'here', 'left')],
     ['it is behind with its own work', () => lab.context.overload.woke(100, 0)],
   ])('holds nothing if %s', (_, prepare) => {
     prepare();

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
 import { OfferKind } from '../../../../../lib/engine/wire/stream-control-frames.js';
-import { frameReader } from '../../../../support/engine/engine-lab.js';
+import { frameReader, pin } from '../../../../support/engine/engine-lab.js';
 import { pack } from '../../../../support/engine/insider.js';
 import { BOOT, ORIGIN } from '../broadcast-lab.js';
 import { GossipLab, ORIGIN_NUMBER, SELF, sentTo, silence } from '../gossip-lab.js';
@@ -332,7 +332,7 @@ describe('the origin', () => {
 });
 
 it('a batch that is too long for a link’s datagrams is sent to it message by message', () => {
-  Object.defineProperty(b.datagramSize, 'frameBytes', { value: 500 });
+  pin(b.datagramSize, { frameBytes: 500 });
   lab.batch(a, 1, 200);
   expect([b, c].map(peer => sentTo(peer).segments.length)).toEqual([200, 0]);
 });

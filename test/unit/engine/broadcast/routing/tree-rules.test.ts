@@ -4,6 +4,7 @@ import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
 import { BOOT, ORIGIN } from '../broadcast-lab.js';
 import { GossipLab, ORIGIN_NUMBER, SELF, sentTo } from '../gossip-lab.js';
+import { pin } from '../../../../support/engine/engine-lab.js';
 
 const { eager, lazy, silent } = ForwardingMode;
 
@@ -220,7 +221,7 @@ describe('the own stream', () => {
   });
 
   it('waits while all links are full, even if none of them sets the pace', () => {
-    lab.dissemination.backpressure.setsPace = () => false;
+    pin(lab.dissemination.backpressure, { setsPace: () => false });
     for (const peer of [a, b]) peer.outbox.push(Priority.unicast, new Uint8Array(2_000_000));
     expect(lab.broadcast()).toBe('queue_full');
   });
