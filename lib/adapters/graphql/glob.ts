@@ -1,11 +1,15 @@
 const TOKEN = /\\.|\[(?:\\.|[^\]\\])*\]?|./gsu;
+const NOT_PLAIN = /\\.|\[(?:\\.|[^\]\\])*\]?|[*?]/su;
 const RANGE = /\\(.)|(.)-(.)|(.)/gsu;
 
 /** Returns a test for names. As in Redis, a pattern has `*`, `?`, `[a-z]`, `[^a]`, and `\` to escape them. */
 export function compileGlob(pattern: string): (name: string) => boolean {
   const tokens = (pattern.match(TOKEN) ?? []).map(compileToken);
+  const plainParts = pattern.split(NOT_PLAIN).filter(Boolean);
   // Not a regular expression: with several stars, its backtracking could block the process.
   return name => {
+    // Each event is tested against every pattern, and this rules nearly all of them out.
+    if (!plainParts.every(part => name.includes(part))) return false;
     const characters = [...name];
     let next = 0;
     let afterStar = -1;

@@ -17,6 +17,9 @@ it.each([
   ['a*a', 'a', false],
   ['ab*b*c', 'abc', false],
   ['a**', 'a', true],
+  ['a[*]b\\?c', 'a*b?c', true],
+  ['a[bc', 'ac', true],
+  ['a\\', 'a\\', true],
 ])('the pattern %j matches %j: %s', (pattern, name, matches) => expect(compileGlob(pattern)(name)).toBe(matches));
 
 it('a subscriber that an earlier one removes or adds does not get the current event', async () => {
