@@ -2,6 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { transportInternalsOf } from '../../../../lib/runtime/internal.js';
 import { Workers } from '../../../simulation/groups/workers.js';
+import { createComputingCluster, upTo } from '../../../support/nodes/computing-cluster.js';
+import { alwaysGossip } from '../../../support/nodes/gossip-only.js';
 import { bytes, NodeCluster, text } from '../../../support/nodes/node-cluster.js';
 
 const closeTimeoutMs = 400;
@@ -67,6 +69,16 @@ describe('a node that is cut off when it closes', () => {
     expect(handled).toEqual(['0']);
   });
 
+  it('delivers its last reply if the network returns within closeTimeoutMs', async () => {
+    const { cluster, node, other } = await startPair({ closeTimeoutMs: 4_000 });
+    const reply = ask(other, node, 100);
+    await cluster.network.run(20);
+    cluster.isolate(node);
+    void cluster.sleep(1_500).then(() => cluster.network.heal());
+    await cluster.outcome(node.close());
+    expect(await cluster.outcome(reply)).not.toBeInstanceOf(Error);
+  });
+
   it('gives its last broadcast up, and says so', async () => {
     const { cluster, node, other, durationOf } = await startPair();
     other.onBroadcast(() => {});
@@ -76,6 +88,38 @@ describe('a node that is cut off when it closes', () => {
     expect(await durationOf(node.close())).toEqual(about(closeTimeoutMs));
     expect(cluster.instances[0].warnings).toEqual([expect.stringContaining('1 event was not delivered')]);
   });
+});
+
+it('a node that closes stays for the handshake of a newcomer, which then finds the others', async () => {
+  const { cluster, node, other } = await startPair();
+  cluster.network.conditions = () => ({ latencyMs: 30 });
+  const newcomer = await cluster.start({ peers: [node.address.address] });
+  await cluster.network.run(35);
+  await cluster.outcome(node.close());
+  await cluster.pass(2_000);
+  expect(newcomer.node.members()).toMatchObject([{ id: other.id }]);
+});
+
+it('a listener learns that it has missed the gossip that a closing node has never sent', async () => {
+  const { cluster, node, other } = await startPair({ closeTimeoutMs: 0 });
+  other.onBroadcast(() => {});
+  await cluster.pass(500);
+  alwaysGossip(node);
+  for (const _ of upTo(100)) node.broadcast(new Uint8Array(50_000)).catch(() => {});
+  await cluster.outcome(node.close());
+  await cluster.pass(10_000);
+  expect(cluster.instances[1].missed).not.toEqual([]);
+});
+
+it('a short grace period still leaves a backlog of events 5 s', async () => {
+  const { cluster, start } = createComputingCluster();
+  const worker = await start('worker', each => each.onEvent('work', 200), { server: { gracePeriodMs: 1_000 } });
+  const api = await start('api');
+  await cluster.pass(3_000, 50);
+  for (const id of upTo(20)) void api.emit('work', id);
+  await cluster.pass(100);
+  await cluster.outcome(worker.server.close());
+  expect(worker.started).toEqual(upTo(20));
 });
 
 it('a node tells of its end once, and only while it runs', async () => {
@@ -115,6 +159,35 @@ describe.each([true, false])('an application that stores dead letters (%s) close
   });
 });
 
+it('the last instance of a cluster does not wait for an absent service', async () => {
+  const { lab } = await startWaiting([60_000], { hasDeadLetters: false });
+  await lab.close(lab.all[0]);
+  expect(await lab.close(lab.shop)).toEqual(about(0));
+});
+
+it('an emitter that can wait no longer gives a confirmed job up, and hands the rest of its key over', async () => {
+  const lab = await Workers.start(1, {}, { closeTimeoutMs, hasDeadLetters: false });
+  const client = lab.shop.client.forService('billing', { confirm: true });
+  lab.emit('a', { id: 0, ms: 1_500 }, client).subscribe({ error() {} });
+  lab.emit('a', { id: 1 });
+  await lab.pass(100);
+  await lab.close(lab.shop);
+  await lab.pass(2_000);
+  expect(lab.done).toEqual([0, 1]);
+});
+
+it('an emitter that can wait no longer stores a failing job, and hands the rest of its key over', async () => {
+  const lab = await Workers.start(0, { attempts: 100 }, { closeTimeoutMs });
+  await lab.add(undefined, { hasDeadLetters: false });
+  await lab.pass(1_000);
+  lab.emit('a', { id: 0, failures: 100 });
+  lab.emit('a', { id: 1 });
+  await lab.pass(100);
+  await lab.close(lab.shop);
+  await lab.pass(1_000);
+  expect([lab.givenUp, lab.done]).toEqual([[[0, 'closed']], [1]]);
+});
+
 it.each([
   [closeTimeoutMs, [expect.stringContaining('Waiting up to 2 s for the dead letters')]],
   [100, []],
@@ -131,6 +204,17 @@ it.each([
   expect(transportInternalsOf(lab.shop.node).isEnding).toBe(logged.length > 0);
 });
 
+it('an application gets no dead letter once its shutdown hooks have begun', async () => {
+  const database = { provide: 'database', useValue: { onApplicationShutdown: () => lab.cluster.sleep(4_000) } };
+  const lab = await Workers.start(0, { attempts: 2 }, { closeTimeoutMs: 100, providers: [database] });
+  await lab.add(undefined, { hasDeadLetters: false });
+  await lab.pass(1_000);
+  lab.emit(undefined, { id: 0, ms: 700, failures: 2 });
+  await lab.pass(100);
+  await lab.close(lab.shop);
+  expect([lab.runs.map(run => run.hasFailed), lab.givenUp]).toEqual([[true, true], []]);
+});
+
 describe('the events that wait for a service while their emitter expects a kill', () => {
   it('are logged when their number grows, at most once in closeTimeoutMs', async () => {
     const { lab, emit, internals } = await startWaiting([60_000]);
@@ -142,6 +226,13 @@ describe('the events that wait for a service while their emitter expects a kill'
       if (counts.length === 1) emit(60_000, 1);
     }
     expect([counts, lab.givenUp]).toEqual([['1', '1', '1,2', '1,2'], []]);
+  });
+
+  it('are not logged while the emitter waits for them anyway', async () => {
+    const { lab, internals } = await startWaiting([60_000]);
+    internals.announceEnd();
+    await lab.close(lab.shop);
+    expect(lab.shop.warnings).toEqual([expect.not.stringContaining('Still closing')]);
   });
 
   it('become dead letters closeTimeoutMs after the grace period or their emit, unless a caller awaits them', async () => {
