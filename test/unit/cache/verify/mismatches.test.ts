@@ -119,6 +119,32 @@ describe('a mismatch', () => {
     expect(warnings.join().includes('keep going stale')).toBe(isFinding);
   });
 
+  it.each([
+    [60_000, true],
+    [500, false],
+  ])(
+    'that an old snapshot could explain, three times with a TTL of %i ms, is a finding: %s',
+    async (ttlMs, isFinding) => {
+      create({ commitLagMs: 2_000, ttlMs });
+      for (let i = 0; i < 3; i++) {
+        await cache.transaction(invalidate);
+        await pass(1_250);
+        await differ();
+        await pass(4_500);
+      }
+      expect(results()).toEqual(isFinding ? ['wrong', 'explained', 'explained'] : times(3, () => 'explained'));
+    },
+  );
+
+  it('leaves no timer behind', async () => {
+    await differ();
+    await pass(4_500);
+    const schedule = vi.spyOn(node.clock, 'schedule');
+    const reviewAt = clock.now() + 750;
+    await pass(1_000);
+    expect(schedule).not.toHaveBeenCalledWith(reviewAt, expect.anything());
+  });
+
   it('that alternates in a third entry is no finding while the cache is partitioned', async () => {
     await partition();
     for (let i = 0; i < 3; i++) {
