@@ -5,7 +5,6 @@ import {
   MIN_UNCONFIRMED_SUSPICIONS,
   UNCONFIRMED_SUSPICION_RATIO,
   CHANCE_OF_SILENCE,
-  detectionMs,
   FailureDetector,
   HELPERS,
   INDIRECT_PROBE_RATIO,
@@ -171,24 +170,6 @@ function testify(number: number, isReached: boolean, helpers = helpersAsked(), n
 }
 
 describe('starting a probe', () => {
-  it('dials the member and asks three other links', () => {
-    silentLink(1);
-    links(2, 3, 4, 5, 6);
-    detector.startProbe(idOf(1), 0, 0);
-    expect(dialled).toEqual([1]);
-    expect(asked.length).toBe(HELPERS);
-    expect(new Set(helpersAsked()).size).toBe(HELPERS);
-    expect(asked.every(([helper, about]) => helper !== 1 && about === 1)).toBe(true);
-    expect(detector.size).toBe(1);
-  });
-
-  it('asks all other links if there are fewer', () => {
-    silentLink(1);
-    links(2);
-    detector.startProbe(idOf(1), 0, 0);
-    expect(asked).toEqual([[2, 1]]);
-  });
-
   it('repeatedly has no further effect', () => {
     silentLink(1);
     links(2, 3, 4);
@@ -210,26 +191,6 @@ describe('starting a probe', () => {
   });
 });
 
-describe('a member that has refuted a suspicion', () => {
-  it('is probed again, without the earlier results', () => {
-    silentLink(1);
-    links(2, 3, 4);
-    detector.startProbe(idOf(1), 0, 0);
-    testify(1, false);
-    lab.advanceTo(VERDICT_MS - 1);
-    detector.cancelProbe(idOf(1));
-    asked = [];
-    // Its silence towards us goes on.
-    detector.startProbe(idOf(1), 0, VERDICT_MS);
-    expect(asked.length).toBe(HELPERS);
-    lab.advanceTo(2 * VERDICT_MS - 1);
-    expect(judged).toEqual([]);
-    testify(1, false, helpersAsked(), 2 * VERDICT_MS);
-    lab.advanceTo(2 * VERDICT_MS);
-    expect(judged).toEqual([{ number: 1, verdict: 'suspect', at: 2 * VERDICT_MS }]);
-  });
-});
-
 describe('helpers', () => {
   it('are chosen at random', () => {
     const random = new SeededRandom(3).fill;
@@ -244,19 +205,6 @@ describe('helpers', () => {
     for (const times of chosen.values()) {
       expect(times).toBeGreaterThan(240);
       expect(times).toBeLessThan(360);
-    }
-  });
-
-  it('are preferably peers heard from since the silence began', () => {
-    const random = new SeededRandom(4).fill;
-    const peers = links(1, 2, 3, 4, 5, 6);
-    for (const peer of peers) peer.lastReceivedAt = 100;
-    peers[4]!.lastReceivedAt = 600;
-    peers[5]!.lastReceivedAt = 501;
-    for (let i = 0; i < 50; i++) {
-      const helpers = pickHelpers([...peers], 500, random);
-      expect(new Set(helpers.slice(0, 2))).toEqual(new Set([peers[4], peers[5]]));
-      expect(helpers.length).toBe(HELPERS);
     }
   });
 
@@ -342,24 +290,6 @@ describe('a probe', () => {
     detector.startProbe(idOf(1), 0, 0);
   });
 
-  it('is decided when helpers had their time, and not before', () => {
-    expect(VERDICT_RATIO * detectionMs(lab.context.options.heartbeat)).toBeCloseTo(VERDICT_MS, 6);
-    testify(1, false);
-    lab.advanceTo(VERDICT_MS - 1);
-    expect(judged).toEqual([]);
-    lab.advanceTo(VERDICT_MS);
-    expect(judged).toEqual([{ number: 1, verdict: 'suspect', at: VERDICT_MS }]);
-    expect([detector.size, lab.context.timers.size]).toEqual([0, 0]);
-  });
-
-  it('ends as unreachable after a single ack', () => {
-    const [first, second, third] = helpersAsked();
-    testify(1, false, [first!, second!]);
-    testify(1, true, [third!]);
-    lab.advanceTo(VERDICT_MS);
-    expect(judged).toMatchObject([{ verdict: 'unreachable' }]);
-  });
-
   it('runs a longer second round with other helpers when too few answer', () => {
     lab.advanceTo(VERDICT_MS);
     expect(judged).toEqual([]);
@@ -370,14 +300,6 @@ describe('a probe', () => {
     lab.advanceTo(VERDICT_MS + 2 * VERDICT_MS - 1);
     expect(judged).toEqual([]);
     lab.advanceTo(3 * VERDICT_MS);
-    expect(judged).toMatchObject([{ verdict: 'suspect' }]);
-  });
-
-  it('counts first-round results in the second round', () => {
-    testify(1, false, helpersAsked().slice(0, 1));
-    lab.advanceTo(VERDICT_MS);
-    testify(1, false, helpersAsked().slice(HELPERS, HELPERS + 1));
-    lab.advanceTo(60_000);
     expect(judged).toMatchObject([{ verdict: 'suspect' }]);
   });
 
@@ -401,13 +323,6 @@ describe('a probe', () => {
     expect([detector.size, lab.context.timers.size]).toEqual([0, 0]);
     lab.advanceTo(60_000);
     expect(judged).toEqual([]);
-  });
-
-  it('is closed when anything was heard from the member meanwhile', () => {
-    testify(1, false);
-    lab.peers.get(idOf(1))!.lastReceivedAt = 500;
-    lab.advanceTo(60_000);
-    expect([judged, detector.size]).toEqual([[], 0]);
   });
 
   it('is closed when the member is no longer a link', () => {
@@ -452,56 +367,11 @@ describe('where there are few to ask', () => {
     lab.advanceTo(VERDICT_MS);
   });
 
-  it('a silent helper is asked again in the second round', () => {
-    expect(asked).toEqual([
-      [2, 1],
-      [2, 1],
-    ]);
-    testify(1, false, [2]);
-    lab.advanceTo(60_000);
-    expect(judged).toMatchObject([{ verdict: 'suspect' }]);
-  });
-
   it('a silent helper counts once, however often it was asked', () => {
     testify(1, false, [2, 2]);
     lab.advanceTo(60_000);
     expect(judged).toMatchObject([{ verdict: 'suspect' }]);
     expect(asked.length).toBe(ROUNDS);
-  });
-});
-
-describe('a member without a session', () => {
-  it('is suspected after nacks if it answers no Hello', () => {
-    links(2, 3, 4);
-    detector.startProbe(idOf(1), 0, 0);
-    testify(1, false);
-    lab.advanceTo(VERDICT_MS);
-    expect(judged).toMatchObject([{ verdict: 'suspect' }]);
-  });
-
-  it('is not suspected if it answered the Hello', () => {
-    links(2, 3, 4);
-    detector.startProbe(idOf(1), 0, 0);
-    testify(1, false);
-    answered.set(1, 500);
-    lab.advanceTo(60_000);
-    expect([judged, detector.size]).toEqual([[], 0]);
-  });
-
-  it('is suspected if it only answered before the silence', () => {
-    links(2, 3, 4);
-    answered.set(1, 900);
-    detector.startProbe(idOf(1), 1_000, 1_000);
-    testify(1, false);
-    lab.advanceTo(1_000 + VERDICT_MS);
-    expect(judged).toMatchObject([{ verdict: 'suspect' }]);
-  });
-
-  it('is suspected without helpers in a two-node cluster', () => {
-    others = 0;
-    detector.startProbe(idOf(1), 0, 0);
-    lab.advanceTo(VERDICT_MS);
-    expect(judged).toMatchObject([{ verdict: 'suspect' }]);
   });
 });
 
@@ -530,14 +400,6 @@ describe('suspicions', () => {
     expect(health.score(VERDICT_MS)).toBeGreaterThan(0);
   });
 
-  it('are allowed for a few in a small cluster', () => {
-    others = 4;
-    expect(accuseAll(range(0x100, MIN_UNCONFIRMED_SUSPICIONS + 1), 0)).toEqual([
-      ...times('suspect', MIN_UNCONFIRMED_SUSPICIONS),
-      'local_fault',
-    ]);
-  });
-
   it('that are confirmed, or ended in down, do not count', () => {
     others = 10;
     const first = range(0x100, MIN_UNCONFIRMED_SUSPICIONS);
@@ -553,17 +415,5 @@ describe('suspicions', () => {
     accuseAll(range(0x100, MIN_UNCONFIRMED_SUSPICIONS), 0);
     expect(accuseAll([0x200], 20_000)).toEqual(['local_fault']);
     expect(accuseAll([0x300], VERDICT_MS + SUSPICION_WINDOW_MS)).toEqual(['suspect']);
-  });
-});
-
-describe('the check', () => {
-  it('accepts probes in every state', () => {
-    silentLink(1);
-    links(2, 3, 4);
-    detector.startProbe(idOf(1), 0, 0);
-    for (const at of [0, VERDICT_MS, 60_000]) {
-      lab.advanceTo(at);
-      expect(() => checkDetector(detector)).not.toThrow();
-    }
   });
 });

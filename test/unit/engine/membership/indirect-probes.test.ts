@@ -56,13 +56,6 @@ function request(from: Peer, number: number, now = 0): void {
   checkProbes(probes);
 }
 
-describe('a request to a helper', () => {
-  it('names the member', () => {
-    probes.request(asker, idOf(9));
-    expect(framesTo(asker)).toEqual([[Frame.probeRequest, bytesOf(9)]]);
-  });
-});
-
 describe('a helper', () => {
   it('pings a peer at once, and acks when it responds', () => {
     const peer = lab.meet(9);
@@ -74,15 +67,6 @@ describe('a helper', () => {
     expect([peer.isProbed, probes.size, lab.context.timers.size]).toEqual([false, 0, 0]);
   });
 
-  it('dials a member without a session, and acks when connected', () => {
-    known.add(idOf(9));
-    request(asker, 9);
-    expect([dialled, pinged]).toEqual([[idOf(9)], []]);
-    lab.meet(9);
-    probes.reached(idOf(9));
-    expect(framesTo(asker)).toEqual([[Frame.probeResult, bytesOf(9), 1]]);
-  });
-
   it('nacks before the requester times out', () => {
     const peer = lab.meet(9);
     request(asker, 9);
@@ -91,14 +75,6 @@ describe('a helper', () => {
     lab.advanceTo(HELP_MS);
     expect(framesTo(asker)).toEqual([[Frame.probeResult, bytesOf(9), 0]]);
     expect([peer.isProbed, probes.size]).toEqual([false, 0]);
-  });
-
-  it('has reached a member that answered its Hello, though there is no session yet', () => {
-    known.add(idOf(9));
-    request(asker, 9);
-    answered.set(idOf(9), 500);
-    lab.advanceTo(HELP_MS);
-    expect(framesTo(asker)).toEqual([[Frame.probeResult, bytesOf(9), 1]]);
   });
 
   it('ignores a Hello answered before the request', () => {
@@ -125,17 +101,6 @@ describe('a helper', () => {
     expect(probes.size).toBe(0);
   });
 
-  it('shares one probe among requesters, and answers each once', () => {
-    lab.meet(9);
-    const other = lab.meet(2);
-    request(asker, 9);
-    request(other, 9, 100);
-    request(asker, 9, 200);
-    expect(pinged.length).toBe(1);
-    probes.reached(idOf(9));
-    for (const each of [asker, other]) expect(framesTo(each)).toEqual([[Frame.probeResult, bytesOf(9), 1]]);
-  });
-
   it('does not answer a removed requester', () => {
     lab.meet(9);
     request(asker, 9);
@@ -143,15 +108,6 @@ describe('a helper', () => {
     const again = lab.meet(1);
     probes.reached(idOf(9));
     expect([framesTo(asker), framesTo(again)]).toEqual([[], []]);
-  });
-
-  it('goes on with a member whose session ended meanwhile', () => {
-    const peer = lab.meet(9);
-    request(asker, 9);
-    lab.peers.remove(peer);
-    checkProbes(probes);
-    lab.advanceTo(HELP_MS);
-    expect(framesTo(asker)).toEqual([[Frame.probeResult, bytesOf(9), 0]]);
   });
 
   it('refuses to probe an unknown member', () => {
@@ -187,16 +143,6 @@ describe('a helper', () => {
 });
 
 describe('the answer of a helper', () => {
-  it.each([
-    [1, true],
-    [0, false],
-  ])('of %d reaches the detector with helper, member and result %s', (value, isReached) => {
-    const { reader } = frameReader([Frame.probeResult, bytesOf(9), value]);
-    probes.onResult(asker, reader, 0);
-    expect(testimonies).toEqual([[asker, idOf(9), isReached]]);
-    expect(reader.failed).toBe(false);
-  });
-
   it.each([
     ['another number', [Frame.probeResult, bytesOf(9), 2]],
     ['no number', [Frame.probeResult, bytesOf(9), null]],

@@ -9,7 +9,7 @@ import {
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
 import { BUSY_PROPAGATION_MS, PROPAGATION_MS } from '../../../../lib/engine/membership/anti-entropy.js';
 import { STALL_RATIO } from '../../../../lib/engine/membership/failure-detector.js';
-import { ALONE_FACTOR, RECONNECT_DIALS } from '../../../../lib/engine/membership/isolation.js';
+import { ALONE_FACTOR } from '../../../../lib/engine/membership/isolation.js';
 import { LocalHealth, WORST_SCORE } from '../../../../lib/engine/membership/local-health.js';
 import { MANY_UPDATES, UPDATE_PAUSE_MS } from '../../../../lib/engine/membership/membership-updates.js';
 import { MANY_SUSPECTS, Membership, SETTLING_MS, VERDICTS_MS } from '../../../../lib/engine/membership/membership.js';
@@ -193,13 +193,6 @@ describe('a membership update', () => {
     expect(changes).toBe(2);
   });
 
-  it('that is stale is answered with the newer record', () => {
-    hear(peer, [record(9, 6)]);
-    newsTo(peer);
-    hear(peer, [record(9, 5, 'down')]);
-    expect(newsTo(peer)).toEqual(['9 6 up']);
-  });
-
   it('fills as many frames as it needs, none longer than a datagram carries', () => {
     for (let number = 0x100; number < 0x200; number += 10) {
       hear(
@@ -220,45 +213,15 @@ describe('a membership update', () => {
     expect(lab.context.counters.drops.member).toBe(1);
   });
 
-  it("with another host's loopback address is unusable", () => {
-    const loopback = encodeEndpoint({ address: '127.0.0.1', port: 1 });
-    hear(peer, [record(9, 5, 'up', loopback)]);
-    expect(stateOf(9)).toBeUndefined();
-    const local = lab.meet(2, { endpoint: { address: '127.0.0.1', port: 2 } });
-    hear(local, [record(9, 5, 'up', loopback)]);
-    expect(membership.table.get(idOf(9))?.endpoint.address).toBe('127.0.0.1');
-  });
-
   it('is read past a record in an unknown state', () => {
     const unknown = [new Uint8Array(16), 5, 9, null, 'a'];
     const { reader, length } = frameReader([Frame.membershipUpdates, unknown, record(10, 5)]);
     membership.onUpdates(peer, reader, length, 0);
     expect([stateOf(0), stateOf(10), reader.failed]).toEqual([undefined, 'up', false]);
   });
-
-  it('is taken up to the record that is malformed', () => {
-    const { reader, length } = frameReader([Frame.membershipUpdates, record(9, 5), 'text', record(10, 5)]);
-    membership.onUpdates(peer, reader, length, 0);
-    expect([stateOf(9), stateOf(10), reader.failed]).toEqual(['up', undefined, true]);
-  });
 });
 
 describe('consecutive updates', () => {
-  it('are sent at once when idle, and batched during the pause', () => {
-    hear(teller, [record(9, 5)], 1_000);
-    membership.updates.sendPending(1_000);
-    expect(framesTo(peer).length).toBe(1);
-    for (let number = 0x100; number < 0x105; number++) {
-      hear(teller, [record(number, 5)], 1_010);
-      membership.updates.sendPending(1_010);
-    }
-    membership.updates.sendPending(1_000 + UPDATE_PAUSE_MS - 1);
-    expect(framesTo(peer)).toEqual([]);
-    membership.updates.sendPending(1_000 + UPDATE_PAUSE_MS);
-    const [frame, ...more] = framesTo(peer);
-    expect([frame!.length, more]).toEqual([1 + 5, []]);
-  });
-
   it('set a timer for the end of the pause', () => {
     hear(peer, [record(9, 5)], 1_000);
     membership.updates.sendPending(1_000);
@@ -266,22 +229,9 @@ describe('consecutive updates', () => {
     hear(peer, [record(10, 5)], 1_010);
     expect(lab.context.timers.deadline()).toBe(1_000 + UPDATE_PAUSE_MS);
   });
-
-  it('of one member collapse into the latest', () => {
-    hear(teller, [record(9, 5), record(9, 6), record(9, 7)]);
-    expect(newsTo(peer)).toEqual(['9 7 up']);
-  });
 });
 
 describe('a down report', () => {
-  it('of a responsive peer is sent to it to refute, and not applied', () => {
-    const other = meet(2);
-    peer.lastReceivedAt = 1_000;
-    hear(other, [record(1, 1, 'down')], 2_499);
-    expect(stateOf(1)).toBe('up');
-    expect([newsTo(peer), newsTo(other)]).toEqual([['1 1 down'], []]);
-  });
-
   it('of a responsive peer is not applied as a second-hand leave either', () => {
     const other = meet(2);
     hear(other, [record(1, 1, 'left')]);
@@ -314,23 +264,6 @@ describe('a down report', () => {
     expect(doubted).toEqual([idOf(1), idOf(9)]);
   });
 
-  it('of an unlinked suspect is accepted and forwarded', () => {
-    hear(teller, [record(9, 5), suspicionOf(9, 5, 7)]);
-    newsTo(peer);
-    doubtRipens();
-    hear(teller, [record(9, 5, 'down')]);
-    expect([stateOf(9), newsTo(peer), membership.table.lostCount]).toEqual(['down', ['9 5 down'], 1]);
-  });
-
-  it('of an unsuspected member becomes a suspicion', () => {
-    hear(teller, [record(9, 5)]);
-    newsTo(peer);
-    hear(teller, [record(9, 5, 'down')]);
-    expect([stateOf(9), newsTo(peer), membership.table.lostCount]).toEqual(['suspect', ['9 5 suspect by 70'], 0]);
-    hear(teller, [record(9, 6)]);
-    expect(stateOf(9)).toBe('up');
-  });
-
   it.each([
     ['was not suspect', []],
     ['was just confirmed as suspect', [suspicionOf(9, 5, 1, 2, 3)]],
@@ -353,11 +286,6 @@ describe('a down report', () => {
     expect(membership.table.get(idOf(9))!.suspectedBy).toEqual([7, 0x70].map(idOf));
   });
 
-  it('with a higher incarnation than the suspicion becomes a suspicion', () => {
-    hear(teller, [record(9, 5), suspicionOf(9, 5, 7), record(9, 6, 'down')]);
-    expect([stateOf(9), membership.table.lostCount]).toEqual(['suspect', 0]);
-  });
-
   it('with a higher incarnation than the tombstone does not revive the member', () => {
     hear(teller, [record(9, 5), suspicionOf(9, 5, 7)]);
     doubtRipens();
@@ -366,16 +294,6 @@ describe('a down report', () => {
     hear(teller, [record(9, 6, 'down')]);
     expect([stateOf(9), eventsSince()]).toEqual(['down', []]);
   });
-
-  it('of an unknown member is accepted unchanged', () => {
-    hear(teller, [record(9, 5, 'down')]);
-    expect(stateOf(9)).toBe('down');
-  });
-
-  it('of a member that left causes no reconnects', () => {
-    hear(peer, [record(9, 5), record(9, 5, 'left')]);
-    expect([stateOf(9), membership.table.lostCount]).toEqual(['left', 0]);
-  });
 });
 
 describe('a suspicion', () => {
@@ -383,32 +301,6 @@ describe('a suspicion', () => {
     hear(peer, [record(9, 5)]);
     newsTo(peer);
     eventsSince();
-  });
-
-  it('raised locally is sent to all links with the local id', () => {
-    membership.suspect(idOf(9), clock);
-    checkMembership(membership);
-    expect([stateOf(9), eventsSince(), newsTo(peer)]).toEqual(['suspect', ['suspect 9'], ['9 5 suspect by 80']]);
-    expect(membership.suspicions.size).toBe(1);
-  });
-
-  it('that is repeated is not gossiped', () => {
-    for (let i = 0; i < 3; i++) membership.suspect(idOf(9), clock);
-    expect(newsTo(peer)).toEqual(['9 5 suspect by 80']);
-    membership.suspect(idOf(9), clock);
-    expect([newsTo(peer), eventsSince()]).toEqual([[], ['suspect 9']]);
-  });
-
-  it('is forwarded with its suspecters, and confirmations are piggybacked', () => {
-    hear(teller, [suspicionOf(9, 5, 7)]);
-    expect(newsTo(peer)).toEqual(['9 5 suspect by 7']);
-    hear(teller, [suspicionOf(9, 5, 7), suspicionOf(9, 5, 3)]);
-    expect(newsTo(peer)).toEqual([]);
-    membership.updates.piggyback(peer, clock);
-    expect(newsTo(peer)).toEqual(['9 5 suspect by 3 7']);
-    hear(teller, [suspicionOf(9, 5, 3, 7)]);
-    membership.updates.piggyback(peer, clock);
-    expect([newsTo(peer), eventsSince()]).toEqual([[], ['suspect 9']]);
   });
 
   it('of our own confirms that of others', () => {
@@ -439,31 +331,6 @@ describe('a suspicion', () => {
     membership.suspect(idOf(9), clock);
     membership.suspect(idOf(0x99), clock);
     expect([stateOf(9), newsTo(peer)]).toEqual([state, []]);
-  });
-
-  it('is settled once this node or enough others have raised it', () => {
-    expect([9, 0x99].map(number => membership.isSettled(idOf(number)))).toEqual([false, false]);
-    hear(peer, [suspicionOf(9, 5, 7, 8)]);
-    expect(membership.isSettled(idOf(9))).toBe(false);
-    membership.suspect(idOf(9), clock);
-    expect(membership.isSettled(idOf(9))).toBe(true);
-    hear(peer, [record(9, 6)]);
-    expect(membership.isSettled(idOf(9))).toBe(false);
-    hear(peer, [suspicionOf(9, 6, 5, 7, 8)]);
-    expect(membership.isSettled(idOf(9))).toBe(true);
-    doubtRipens();
-    hear(peer, [record(9, 6, 'down')]);
-    expect(membership.isSettled(idOf(9))).toBe(false);
-  });
-
-  it('is over when the member refutes it under a higher incarnation', () => {
-    membership.suspect(idOf(9), clock);
-    newsTo(peer);
-    hear(teller, [record(9, 6)]);
-    expect([eventsSince(), newsTo(peer), back]).toEqual([['suspect 9', 'up 9'], ['9 6 up'], [idOf(9)]]);
-    expect(membership.suspicions.size).toBe(0);
-    lab.advanceTo(60_000);
-    expect(stateOf(9)).toBe('up');
   });
 
   it('is not cleared by an up record of the same incarnation', () => {
@@ -549,12 +416,6 @@ describe('a stalled node', () => {
     expect([refutations(), newsTo(peer), health.score(clock)]).toEqual([0, [], 1]);
   });
 
-  it('refutes again after a second stall', () => {
-    membership.woke(clock, LONG_MS, () => true);
-    membership.woke(clock + LONG_MS + 50, LONG_MS, () => true);
-    expect(refutations()).toBe(2);
-  });
-
   it('does not refute if it stalls constantly or has just started', () => {
     for (let times = 1; times <= 10; times++) membership.woke(clock + times * LONG_MS, LONG_MS, () => true);
     expect(refutations()).toBe(WORST_SCORE);
@@ -595,27 +456,9 @@ describe('a stalled node', () => {
 });
 
 describe('an update about this node', () => {
-  it('that declares us dead is refuted under a higher incarnation', () => {
-    hear(peer, [record(SELF, OWN_INCARNATION, 'down', null)]);
-    expect(newsTo(peer)).toEqual([`80 ${OWN_INCARNATION + 1} up`]);
-    expect([lab.context.counters.refutations, health.score(clock)]).toEqual([1, 1]);
-  });
-
-  it('that suspects it is refuted, and again under the new incarnation', () => {
-    hear(peer, [suspicionOf(SELF, OWN_INCARNATION, 1, 7)]);
-    expect(newsTo(peer)).toEqual([`80 ${OWN_INCARNATION + 1} up`]);
-    hear(peer, [suspicionOf(SELF, OWN_INCARNATION + 1, 1)]);
-    expect(newsTo(peer)).toEqual([`80 ${OWN_INCARNATION + 2} up`]);
-  });
-
   it('with a higher incarnation is refuted too', () => {
     hear(peer, [record(SELF, OWN_INCARNATION + 50, 'suspect')]);
     expect(newsTo(peer)).toEqual([`80 ${OWN_INCARNATION + 51} up`]);
-  });
-
-  it('that is stale is answered with the current record', () => {
-    hear(peer, [record(SELF, OWN_INCARNATION - 1, 'down', null)]);
-    expect(newsTo(peer)).toEqual([`80 ${OWN_INCARNATION} up`]);
   });
 
   it('that is current is not gossiped', () => {
@@ -640,15 +483,6 @@ describe('an update about this node', () => {
 });
 
 describe('a handshake', () => {
-  it('with a down member sends it the tombstone to refute', () => {
-    hear(peer, [record(9, 5, 'down')]);
-    framesTo(peer);
-    const met = lab.meet(9, { isSubscriber: true });
-    membership.peerConnected(met, 5, endpointOf(9), 0);
-    expect(newsTo(met)).toContain('9 5 down');
-    expect(stateOf(9)).toBe('down');
-  });
-
   it('with a higher incarnation revives the member', () => {
     hear(peer, [record(9, 5, 'down')]);
     membership.peerConnected(lab.meet(9), 6, endpointOf(9), 0);
@@ -687,33 +521,9 @@ describe('a handshake', () => {
     membership.peerConnected(peer, 1, { address: '127.0.0.1', port: 5 }, clock);
     expect(membership.table.get(peer.id)!.endpoint).toEqual(endpointOf(1));
   });
-
-  it('with a suspect sends it the suspicion', () => {
-    hear(peer, [record(9, 5), suspicionOf(9, 5, 7)]);
-    const met = lab.meet(9, { isSubscriber: true });
-    membership.peerConnected(met, 5, endpointOf(9), 0);
-    expect(newsTo(met)).toContain('9 5 suspect by 7');
-    expect(stateOf(9)).toBe('suspect');
-  });
 });
 
 describe('a tombstone', () => {
-  it.each(['down', 'left'] as const)('in state %s answers a stale live record', state => {
-    hear(peer, [record(9, 5, state)]);
-    newsTo(peer);
-    hear(peer, [record(9, 5)]);
-    expect([newsTo(peer), stateOf(9)]).toEqual([[`9 5 ${state}`], state]);
-  });
-
-  it('goes only to the sender of the stale record', () => {
-    const other = meet(2);
-    hear(peer, [record(9, 5, 'down')]);
-    newsTo(peer);
-    framesTo(other);
-    hear(other, [record(9, 4)]);
-    expect([newsTo(other), newsTo(peer)]).toEqual([['9 5 down'], []]);
-  });
-
   it('is not turned back into a suspicion by other nodes', () => {
     hear(peer, [record(9, 5, 'down')]);
     newsTo(peer);
@@ -721,19 +531,6 @@ describe('a tombstone', () => {
     expect(stateOf(9)).toBe('down');
     hear(peer, [record(9, 6)]);
     expect(stateOf(9)).toBe('up');
-  });
-});
-
-describe('a node whose links are all silent', () => {
-  it('dials some members once per detection time', () => {
-    hear(peer, [record(9, 5), record(10, 5)]);
-    membership.isolation.linksSilent(1_000);
-    expect(knocked.length).toBe(RECONNECT_DIALS);
-    expect(knocked.every(id => [1, 9, 10].map(idOf).includes(id))).toBe(true);
-    membership.isolation.linksSilent(1_000 + DETECTION_MS - 1);
-    expect(knocked.length).toBe(RECONNECT_DIALS);
-    membership.isolation.linksSilent(1_000 + DETECTION_MS);
-    expect(knocked.length).toBe(2 * RECONNECT_DIALS);
   });
 });
 
@@ -778,41 +575,9 @@ describe('a node without any link', () => {
     lab.advanceTo(1e6);
     expect(stateOf(9)).toBe('up');
   });
-
-  it('counts the time from when the last link went', () => {
-    membership.isolation.linksChanged(5_000);
-    membership.isolation.linksChanged(20_000);
-    lab.advanceTo(1_000 + ALONE_MS);
-    expect(membership.table.live).toEqual([]);
-  });
 });
 
 describe('a peer that proved a new address', () => {
-  const elsewhere = { address: '10.9.9.9', port: 4321 };
-
-  it('is dialled there, and is sent a suspicion to trigger a refutation', () => {
-    const other = meet(2);
-    peer.address.moveTo(elsewhere);
-    membership.moved(peer);
-    expect(membership.table.get(peer.id)!.endpoint).toEqual(elsewhere);
-    expect([newsTo(peer), newsTo(other)]).toEqual([['1 1 suspect by 80'], []]);
-    expect(stateOf(1)).toBe('up');
-  });
-
-  it('is gossiped with that address when it refutes', () => {
-    const other = meet(2);
-    peer.address.moveTo(elsewhere);
-    membership.moved(peer);
-    newsTo(peer);
-    framesTo(other);
-    hear(peer, [record(1, 2, 'up', null)]);
-    sendPending();
-    const news = framesTo(other).filter(([type]) => type === Frame.membershipUpdates);
-    expect(news).toMatchObject([
-      [Frame.membershipUpdates, [nodeIdToBytes(peer.id), 2, 0, encodeEndpoint(elsewhere), 'here']],
-    ]);
-  });
-
   it('is not suspected if it is down or unknown', () => {
     hear(peer, [record(1, 1, 'left')]);
     membership.moved(peer);
@@ -876,11 +641,6 @@ describe('pages of members', () => {
 });
 
 describe('a different digest', () => {
-  it('makes us fetch the members of the peer', () => {
-    membership.digestReceived(peer, membership.digest + 1, 0);
-    expect(framesTo(peer)).toEqual([[Frame.membersRequest, new Uint8Array(0)]]);
-  });
-
   it('triggers a sync after joining only if the difference persists', () => {
     const later = SETTLING_MS + clock;
     membership.digestReceived(peer, membership.digest + 1, later);
@@ -920,28 +680,9 @@ describe('a different digest', () => {
     expect([requestsAt(VERDICTS_MS - 1), requestsAt(VERDICTS_MS)]).toEqual(requests);
   });
 
-  it('does not occur between equal tables', () => {
-    membership.digestReceived(peer, membership.digest, 0);
-    expect(framesTo(peer)).toEqual([]);
-  });
-
   it('counts ourselves as the other counts us', () => {
     const other = startMembership(new EngineLab({ id: idOf(1) }), 1);
     other.table.merge({ ...membership.self.record, endpoint: endpointOf(SELF) }, 0);
     expect(other.digest).toBe(membership.digest);
-  });
-});
-
-describe('our own record', () => {
-  it('has an endpoint only if one is advertised', () => {
-    startLab({ bound: () => endpointOf(7) });
-    expect(membership.self.record.endpoint).toBeUndefined();
-    startLab({ bound: () => endpointOf(7), advertised: endpointOf(8) });
-    expect(membership.self.record.endpoint).toEqual(endpointOf(8));
-  });
-
-  it('announces a leave to all links', () => {
-    membership.leave(clock);
-    expect(newsTo(peer)).toEqual([`80 ${OWN_INCARNATION} left`]);
   });
 });

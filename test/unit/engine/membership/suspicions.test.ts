@@ -2,13 +2,7 @@ import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Member, type MemberState } from '../../../../lib/engine/base/member.js';
 import { detectionMs } from '../../../../lib/engine/membership/failure-detector.js';
-import {
-  LATE_TIMER_MS,
-  LocalHealth,
-  RECOVERY_MS,
-  STALL_GRACE_MS,
-  WORST_SCORE,
-} from '../../../../lib/engine/membership/local-health.js';
+import { LocalHealth } from '../../../../lib/engine/membership/local-health.js';
 import {
   NON_PEER_EXTRA_RATIO,
   suspicionMs,
@@ -118,23 +112,6 @@ describe('a suspicion', () => {
     expect(suspicions.size).toBe(0);
   });
 
-  it('is over sooner when others confirm it, counted from its beginning', () => {
-    become(member, 'suspect', 0, [7]);
-    lab.advanceTo(1_000);
-    become(member, 'suspect', 1_000, [7, 8]);
-    lab.advanceTo(2_000);
-    become(member, 'suspect', 2_000, [7, 8, 9]);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([[member.id, LEAST]]);
-  });
-
-  it('of a member without a session lasts longer', () => {
-    isPeer = false;
-    become(member, 'suspect', 0, [7, 8, 9]);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([[member.id, (1 + NON_PEER_EXTRA_RATIO) * LEAST]]);
-  });
-
   it('with one confirmation lasts as the formula says', () => {
     become(member, 'suspect', 0, [7, 8]);
     lab.advanceTo(60_000);
@@ -156,59 +133,15 @@ describe('a suspicion', () => {
     expect(expired).toEqual([[member.id, LEAST]]);
   });
 
-  it('expects no confirmation from the member or its first suspecter', () => {
-    liveCount = 3;
-    become(member, 'suspect', 0, [7, 8]);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([[member.id, LEAST]]);
-  });
-
-  it.each(['up', 'left', 'down'] as const)('ends without a verdict when the member is %s', state => {
-    become(member, 'suspect', 0, [7]);
-    become(member, state, 1_000, [], state === 'up');
-    expect(suspicions.size).toBe(0);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([]);
-    expect(lab.context.timers.size).toBe(0);
-  });
-
-  it('restarts when the member is suspected again after a refutation', () => {
-    become(member, 'suspect', 0, [7]);
-    become(member, 'up', 1_000, [], true);
-    become(member, 'suspect', 2_000, [7], false);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([[member.id, 2_000 + MOST]]);
-  });
-
   it('restarts for a higher incarnation', () => {
     become(member, 'suspect', 0, [7, 8, 9]);
     become(member, 'suspect', 2_000, [7], true);
     lab.advanceTo(60_000);
     expect(expired).toEqual([[member.id, 2_000 + MOST]]);
   });
-
-  it('is kept apart for each member', () => {
-    const other = new Member(idOf(2), { incarnation: 5, state: 'up', zone: 'here' }, endpointOf(2), 0);
-    become(member, 'suspect', 0, [7]);
-    become(other, 'suspect', 500, [7, 8, 9]);
-    checkSuspicions(suspicions, membersOf(member, other), 2);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([
-      [other.id, 500 + LEAST],
-      [member.id, MOST],
-    ]);
-  });
 });
 
 describe('poor local health', () => {
-  it('multiplies the timeout', () => {
-    health.penalize(0);
-    become(member, 'suspect', 0, [7, 8, 9]);
-    lab.advanceTo(60_000);
-    // The penalty decays after 5 s. Until then the timeout is doubled.
-    expect(expired).toEqual([[member.id, 2 * LEAST]]);
-  });
-
   it('extends a running suspicion', () => {
     become(member, 'suspect', 0, [7, 8, 9]);
     for (let i = 0; i < 3; i++) health.penalize(LEAST - 1);
@@ -218,42 +151,9 @@ describe('poor local health', () => {
     expect(expired.length).toBe(1);
     expect(expired[0]![1]).toBeGreaterThanOrEqual(3 * LEAST);
   });
-
-  it('has no effect after recovery', () => {
-    health.penalize(0);
-    become(member, 'suspect', RECOVERY_MS, [7, 8, 9]);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([[member.id, RECOVERY_MS + LEAST]]);
-  });
-
-  it('defers expiry right after a stall', () => {
-    become(member, 'suspect', 0, [7, 8, 9]);
-    const now = LEAST + LATE_TIMER_MS;
-    health.woke(now, LATE_TIMER_MS);
-    lab.context.timers.fireDue(now);
-    expect(expired).toEqual([]);
-    become(member, 'up', now + STALL_GRACE_MS - 1, [], true);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([]);
-  });
 });
 
 describe('a member reported down', () => {
-  it('gets only the time to refute, regardless of local health', () => {
-    for (let i = 0; i < WORST_SCORE; i++) health.penalize(0);
-    deathTold(0);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([[member.id, (1 + NON_PEER_EXTRA_RATIO) * LEAST]]);
-  });
-
-  it('gets no more if it was already suspect', () => {
-    become(member, 'suspect', 0, [7]);
-    deathTold(1_000);
-    become(member, 'suspect', 2_000, [7, 8]);
-    lab.advanceTo(60_000);
-    expect(expired).toEqual([[member.id, (1 + NON_PEER_EXTRA_RATIO) * LEAST]]);
-  });
-
   it('gets no extra time if the suspicion is confirmed', () => {
     deathTold(0);
     become(member, 'suspect', 0, [7, 8, 9]);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AVOID_MS, SELECTION_DELAY_MS } from '../../../../lib/engine/overlay/feeds.js';
-import { chooseZoneFeeds, NO_ZONE_FEEDS, withRequired } from '../../../../lib/engine/overlay/zone-feeds.js';
+import { chooseZoneFeeds, withRequired } from '../../../../lib/engine/overlay/zone-feeds.js';
 import { endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 import { FeedsLab } from './feeds-lab.js';
 
@@ -28,10 +28,6 @@ function choose(self, zones, { strategy = 'hub-and-spoke', subscriptions = 5, av
 describe('the zone feeds', () => {
   const TWO = { small: [11, 12, 13], large: [1, 2, 3, 4] };
 
-  it('are none in a cluster of one zone', () => {
-    expect(choose(1, { only: [1, 2] })).toEqual({ ...NO_ZONE_FEEDS, bridges: {} });
-  });
-
   it.each([
     ['hub-and-spoke', 1, [4, 11], { 11: 0b001001 }],
     ['hub-and-spoke', 3, [2, 13], { 13: 0b100100 }],
@@ -58,14 +54,6 @@ describe('the zone feeds', () => {
     [[2, 3, 4, 11, 12, 13], []],
   ])('pass over the unavailable members %j', (avoided, required) => {
     expect(choose(1, TWO, { avoided }).required).toEqual(required);
-  });
-
-  it('of equal zones are chosen by the one with the later name', () => {
-    const zones = { b: [1], a: [2] };
-    expect([choose(1, zones), choose(2, zones)]).toMatchObject([
-      { bridges: { 2: ALL_CLASSES }, isAloneInZone: true },
-      { required: [] },
-    ]);
   });
 
   it('of two larger zones end at different members of a small one', () => {

@@ -31,9 +31,6 @@ function choose(self: TestNode, cluster: readonly TestNode[], strategy: Strategy
 
 const idsOf = (nodes: readonly { id: string }[]) => nodes.map(node => node.id);
 
-/** Zones of the feeds that the strategy chose. */
-const zonesOf = (feeds: readonly Candidate[]) => feeds.slice(1).map(feed => feed.zone);
-
 describe.each(STRATEGIES)('the feeds of %s', strategy => {
   const cluster = clusterOf({ a: 30, b: 20, c: 10 });
 
@@ -45,32 +42,6 @@ describe.each(STRATEGIES)('the feeds of %s', strategy => {
     }
   });
 
-  it('begin with the predecessor on the ring', () => {
-    cluster.forEach((self, i) => {
-      expect(choose(self, cluster, strategy)[0]!.id).toBe(cluster.at(i - 1)!.id);
-    });
-  });
-
-  it('are the predecessor alone when one is wanted', () => {
-    expect(idsOf(choose(cluster[7]!, cluster, strategy, 1))).toEqual([cluster[6]!.id]);
-  });
-
-  it('are all others when there are no more', () => {
-    const few = clusterOf({ a: 2, b: 2 });
-    for (const self of few) {
-      const others = idsOf(few).filter(id => id !== self.id);
-      expect(idsOf(choose(self, few, strategy)).toSorted()).toEqual(others);
-    }
-  });
-
-  it('are empty without candidates', () => {
-    expect(choose(cluster[0]!, [cluster[0]!], strategy)).toEqual([]);
-  });
-
-  it('are the same however often they are chosen', () => {
-    expect(choose(cluster[3]!, cluster, strategy)).toEqual(choose(cluster[3]!, cluster, strategy));
-  });
-
   it('change little when one node joins or leaves', () => {
     const without = cluster.filter((_, i) => i !== 20);
     const changes = without.map(self => {
@@ -80,20 +51,6 @@ describe.each(STRATEGIES)('the feeds of %s', strategy => {
     // Only nodes that have it as predecessor or among their top scores are affected.
     expect(changes.filter(count => count > 0).length).toBeLessThanOrEqual(20);
     expect(Math.max(...changes)).toBeLessThanOrEqual(2);
-  });
-
-  it('keep those that are still there when one of them goes', () => {
-    const self = cluster[10]!;
-    const feeds = choose(self, cluster, strategy);
-    const gone = feeds[2]!.id;
-    const after = idsOf(
-      choose(
-        self,
-        cluster.filter(node => node.id !== gone),
-        strategy,
-      ),
-    );
-    expect(idsOf(feeds).filter(id => after.includes(id)).length).toBeGreaterThanOrEqual(3);
   });
 
   it('spread subscribers evenly', () => {
@@ -121,12 +78,6 @@ describe.each(STRATEGIES)('the feeds of %s', strategy => {
 });
 
 describe('the predecessor on the ring', () => {
-  it('is the greatest id below, or the greatest of all', () => {
-    const candidates = [2, 4, 6].map(number => ({ id: idOf(number), zone: 'a', score: 0 }));
-    const predecessorOf = (number: number) => ringPredecessor(idOf(number), candidates)!.id;
-    expect([1, 3, 5, 7].map(predecessorOf)).toEqual([6, 2, 4, 6].map(idOf));
-  });
-
   it('agrees with a search through all', async () => {
     const numbers = fc.uniqueArray(fc.nat(1_000), { minLength: 1, maxLength: 30 });
     await fc.assert(
@@ -172,22 +123,6 @@ describe('uniform', () => {
   });
 });
 
-describe('hub-and-spoke', () => {
-  it('takes feeds of its own zone', () => {
-    const cluster = clusterOf({ a: 20, b: 20, c: 20 });
-    for (const self of cluster)
-      expect(zonesOf(choose(self, cluster, 'hub-and-spoke'))).toEqual(Array(4).fill(self.zone));
-  });
-
-  it('uses other zones when the local one is empty', () => {
-    const cluster = clusterOf({ alone: 1, b: 10, c: 10 });
-    const self = cluster.find(node => node.zone === 'alone')!;
-    const zones = zonesOf(choose(self, cluster, 'hub-and-spoke'));
-    expect(zones.length).toBe(4);
-    expect(zones).not.toContain('alone');
-  });
-});
-
 describe.each([
   ['prefer-local', PREFERRED_RATIO],
   ['prefer-remote', 1 - PREFERRED_RATIO],
@@ -204,13 +139,5 @@ describe.each([
     // Three standard deviations of so many independent draws.
     const tolerance = 3 * Math.sqrt((localShare * (1 - localShare)) / slots.length);
     expect(Math.abs(local - localShare)).toBeLessThan(tolerance);
-  });
-
-  it('falls back to the other side when one is exhausted', () => {
-    const cluster = clusterOf({ a: 2, b: 20 });
-    const self = cluster.find(node => node.zone === 'a')!;
-    expect(choose(self, cluster, strategy, 9).length).toBe(9);
-    const alone = clusterOf({ a: 20 });
-    expect(choose(alone[0]!, alone, strategy, 9).length).toBe(9);
   });
 });

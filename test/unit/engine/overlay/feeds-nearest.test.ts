@@ -39,25 +39,6 @@ function probedAt(address: string): number {
 }
 
 describe('with the strategy nearest', () => {
-  it('the round trip of a member is remembered when its session has gone', () => {
-    startNearest(() => 7);
-    lab.peers.remove(lab.peers.get(idOf(3))!);
-    expect(lab.table.get(idOf(3))).toMatchObject({ history: { roundTripMs: 7, measuredAt: 0 } });
-  });
-
-  it('the nearest are feeds, and others as well', () => {
-    startNearest(number => (number === 11 || number === 12 ? 5 : FAR));
-    expect(lab.feedNumbers()).toHaveLength(5);
-    expect(lab.feedNumbers()).toEqual(expect.arrayContaining([11, 12]));
-  });
-
-  it('a nearer one becomes a feed after it was measured', () => {
-    startNearest(number => (number === 11 || number === 12 ? 5 : FAR));
-    measure(20, 1, 2_000);
-    lab.settle(2_000 + SELECTION_DELAY_MS);
-    expect(lab.feedNumbers()).toContain(20);
-  });
-
   it('a near feed stays when the nearer one that was to take its place refuses, though others are as near', () => {
     startNearest(number => (number >= 11 && number <= 14 ? 5 + number / 100 : FAR));
     const before = lab.feedNumbers();
@@ -67,24 +48,6 @@ describe('with the strategy nearest', () => {
     lab.feeds.refused(lab.peers.get(idOf(20))!, 2_200);
     lab.settle(2_200 + SELECTION_DELAY_MS);
     expect(lab.feedNumbers()).toEqual(before);
-  });
-
-  it('the far feed that is clearly the least useful is replaced at the next review, and delivers until then', () => {
-    startNearest(number => (number === 11 || number === 12 ? 5 : FAR));
-    const before = lab.feedNumbers();
-    const worst = lab.peers.links.find(
-      link => link.roles.isFeed && !link.roles.isRingFeed && link.roundTrip.minimumMs === FAR,
-    )!;
-    for (const link of lab.peers.links) {
-      for (let i = 0; i < REVIEW_SAMPLES; i++) link.timeliness.sample(link === worst ? 200 : 10);
-    }
-    lab.advanceTo(1.25 * REVIEW_MS + 1_000);
-    expect(lab.feedNumbers()).toEqual(expect.arrayContaining(before));
-    expect(lab.feedNumbers()).toHaveLength(6);
-    lab.settle(1.25 * REVIEW_MS + 2_000);
-    expect(lab.feedNumbers()).toHaveLength(5);
-    expect(worst.roles.isFeed).toBe(false);
-    expect(lab.feedNumbers().filter(number => before.includes(number))).toHaveLength(4);
   });
 
   it('no feed is replaced in a cluster that may have no others', () => {

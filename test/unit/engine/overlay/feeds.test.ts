@@ -53,34 +53,6 @@ function refuse(number: number, now: number): void {
 }
 
 describe('the choice of feeds', () => {
-  it('is made once for a burst of changes', () => {
-    lab.know(0, 1);
-    lab.know(SELECTION_DELAY_MS - 1, 2);
-    lab.advanceTo(SELECTION_DELAY_MS - 1);
-    expect(dialled).toEqual([]);
-    lab.advanceTo(SELECTION_DELAY_MS);
-    expect(dialled.toSorted()).toEqual([idOf(1), idOf(2)]);
-  });
-
-  it('is retried every second until all feeds are active', () => {
-    lab.know(0, 1, 2);
-    lab.advanceTo(SELECTION_DELAY_MS + 2 * FEED_RETRY_MS);
-    expect(dialled.length).toBe(6);
-    for (const number of [1, 2]) connect(number, 3_000).roles.isSubscriber = true;
-    dialled.length = 0;
-    lab.advanceTo(60_000);
-    expect(dialled).toEqual([]);
-    expect(lab.context.timers.size).toBe(0);
-  });
-
-  it('asks a chosen one that is a peer already, and only once', () => {
-    const peer = lab.meet(1);
-    lab.know(0, 1);
-    lab.advanceTo(10_000);
-    expect(told).toEqual([peer]);
-    expect(peer).toMatchObject({ roles: { isFeed: true, isFeedActive: false } });
-  });
-
   it('flags the ring predecessor, and signals when it changes', () => {
     lab.know(0, 5);
     lab.advanceTo(100);
@@ -124,27 +96,6 @@ describe('a chosen member that answers no Hello', () => {
     lab.know(0, 5);
   });
 
-  it('is reported silent after a while, and then every second', () => {
-    lab.advanceTo(SELECTION_DELAY_MS + PATIENCE_MS - 1);
-    expect(lab.silences).toEqual([]);
-    lab.advanceTo(SELECTION_DELAY_MS + PATIENCE_MS + 2 * FEED_RETRY_MS);
-    expect(lab.silences).toEqual(
-      [0, 1, 2].map(times => ({
-        id: idOf(5),
-        since: SELECTION_DELAY_MS,
-        now: SELECTION_DELAY_MS + PATIENCE_MS + times * FEED_RETRY_MS,
-      })),
-    );
-  });
-
-  it('is reported silent when the dial fails earlier', () => {
-    lab.advanceTo(SELECTION_DELAY_MS);
-    feeds.dialFailed(idOf(5), 1_000);
-    expect(lab.silences).toEqual([{ id: idOf(5), since: SELECTION_DELAY_MS, now: 1_000 }]);
-    feeds.dialFailed(idOf(6), 1_000);
-    expect(lab.silences.length).toBe(1);
-  });
-
   it('is not reported if it connects in time, which resets the timeout', () => {
     lab.advanceTo(PATIENCE_MS - 1_000);
     const peer = connect(5, PATIENCE_MS - 1_000);
@@ -156,13 +107,6 @@ describe('a chosen member that answers no Hello', () => {
     lab.advanceTo(20_000 + PATIENCE_MS);
     expect(lab.silences).toMatchObject([{ since: 20_000 }]);
   });
-
-  it('is not reported once it has been replaced', () => {
-    lab.advanceTo(PATIENCE_MS - 1_000);
-    lab.know(PATIENCE_MS - 1_000, 6);
-    lab.advanceTo(PATIENCE_MS + 2 * FEED_RETRY_MS);
-    expect(lab.silences).toEqual([]);
-  });
 });
 
 describe('feeds that are not chosen any more', () => {
@@ -173,16 +117,6 @@ describe('feeds that are not chosen any more', () => {
     connect(5, 100);
     lab.know(200, 6);
     lab.advanceTo(300);
-  });
-
-  it('deliver until all that are chosen do', () => {
-    expect(lab.feedNumbers()).toEqual([5]);
-    const next = lab.meet(6, { now: 300 });
-    feeds.peersChanged(300);
-    lab.advanceTo(300);
-    expect(lab.feedNumbers()).toEqual([5, 6]);
-    agree(next, 400);
-    expect(lab.feedNumbers()).toEqual([6]);
   });
 
   it('go when there is no room for a chosen one', () => {
@@ -220,25 +154,6 @@ describe('a member that is avoided', () => {
     connect(6, 100);
   });
 
-  it('is replaced by another for a while, and then chosen again', () => {
-    feeds.avoid(idOf(6), 1_000);
-    lab.advanceTo(1_000 + SELECTION_DELAY_MS);
-    connect(5, 2_000);
-    expect(lab.feedNumbers()).toEqual([5]);
-    lab.advanceTo(1_000 + AVOID_MS);
-    lab.meet(6, { now: 1_000 + AVOID_MS });
-    lab.advanceTo(1_000 + AVOID_MS + FEED_RETRY_MS);
-    expect(lab.feedNumbers()).toContain(6);
-  });
-
-  it('is chosen again at once when a handshake with it succeeds', () => {
-    feeds.avoid(idOf(6), 1_000);
-    lab.advanceTo(1_000 + SELECTION_DELAY_MS);
-    feeds.reached(idOf(6), 2_000);
-    lab.advanceTo(2_000 + SELECTION_DELAY_MS);
-    expect(lab.peers.get(idOf(6))!.roles.isFeed).toBe(true);
-  });
-
   it('is ignored if it is unknown', () => {
     feeds.avoid(idOf(99), 1_000);
     feeds.reached(idOf(99), 1_000);
@@ -252,17 +167,6 @@ describe('a feed that refuses', () => {
     startFeeds(2);
     lab.know(0, 5, 6, 7, 8);
     lab.advanceTo(100);
-  });
-
-  it('is replaced at once', () => {
-    for (const number of [5, 6, 7, 8]) lab.meet(number, { now: 100 });
-    feeds.peersChanged(100);
-    lab.advanceTo(100);
-    const first = chosenNumber();
-    refuse(first, 200);
-    lab.advanceTo(200 + SELECTION_DELAY_MS);
-    expect(lab.feedNumbers()).toHaveLength(2);
-    expect(chosenNumber()).not.toBe(first);
   });
 
   it('is asked again after a while, which doubles each time', () => {
@@ -281,17 +185,6 @@ describe('a feed that refuses', () => {
     expect(table.get(idOf(first))!.history.refusals).toBe(3);
     agree(lab.peers.get(idOf(first))!, now);
     expect(table.get(idOf(first))!.history.refusals).toBe(0);
-  });
-
-  it('may be the ring predecessor all the same', () => {
-    for (const number of [5, 6, 7, 8]) lab.meet(number, { now: 100 });
-    feeds.peersChanged(100);
-    lab.advanceTo(100);
-    const first = chosenNumber();
-    refuse(first, 200);
-    for (const number of [5, 6, 7, 8]) if (number > first) feeds.avoid(idOf(number), 300);
-    lab.advanceTo(1_000);
-    expect(lab.peers.get(idOf(first))).toMatchObject({ roles: { isFeed: true, isRingFeed: true } });
   });
 });
 

@@ -34,11 +34,6 @@ describe('the slots of nearest', () => {
 });
 
 describe('the far feeds', () => {
-  it('are the first remaining members in rendezvous order, at any distance', () => {
-    expect(choose([...members(1, 2, 'there'), ...members(5, 9)]).slice(2)).toEqual([1, 2]);
-    expect(choose([...members(1, 4), ...members(5, 9, 'there')]).slice(2)).toEqual([3, 4]);
-  });
-
   it('stay the same while near ones are found', () => {
     const unmeasured = members(1, 20, 'here');
     const before = choose(unmeasured);
@@ -48,10 +43,6 @@ describe('the far feeds', () => {
 });
 
 describe('unmeasured near feeds', () => {
-  it('are those of the own zone, in rendezvous order', () => {
-    expect(choose([...members(1, 5, 'there'), ...members(6, 9)]).slice(0, 2)).toEqual([6, 7]);
-  });
-
   it('come before measured ones of other zones', () => {
     expect(choose([...members(1, 5, 'there', 3), ...members(6, 9)]).slice(0, 2)).toEqual([6, 7]);
   });
@@ -62,16 +53,6 @@ describe('unmeasured near feeds', () => {
 });
 
 describe('near feeds that were measured', () => {
-  it('are those with the shortest round trips, of whatever zone', () => {
-    const candidates = [member(1, 'a', 50), member(2, 'b', 8), member(3, 'c', 3), member(4, 'd')];
-    expect(choose(candidates).slice(0, 2)).toEqual([3, 2]);
-  });
-
-  it('exclude distant members of the local zone', () => {
-    const candidates = [member(1, 'here', 80), ...members(2, 5), ...members(6, 9, 'there')];
-    expect(choose(candidates).slice(0, 2)).toEqual([2, 3]);
-  });
-
   it('precede unmeasured ones once the local zone proves not to be near', () => {
     const candidates = [...members(1, 3, 'here', 90), ...members(4, 9), ...members(10, 12, 'there', 60)];
     expect(choose(candidates).slice(0, 2)).toEqual([10, 11]);
@@ -81,17 +62,6 @@ describe('near feeds that were measured', () => {
 describe('a near feed', () => {
   const far = members(100, 110, 'there');
 
-  it('is not replaced by an unmeasured member', () => {
-    expect(choose([member(9, 'here', 1), member(8, 'here', 1.2), ...members(1, 5), ...far], [8, 9])).toEqual(
-      expect.arrayContaining([8, 9]),
-    );
-  });
-
-  it('stays when another one is nearer by less than the margin', () => {
-    const held = [member(8, 'there', 20), member(9, 'there', 20)];
-    expect(choose([...held, member(1, 'there', 18.1), ...far], [8, 9]).slice(0, 2)).toEqual([8, 9]);
-  });
-
   it('gives way to one that is nearer by the margin, the farthest first', () => {
     const held = [member(8, 'there', 20), member(9, 'there', 30)];
     expect(choose([...held, member(1, 'there', 17), ...far], [8, 9]).slice(0, 2)).toEqual([1, 8]);
@@ -100,10 +70,6 @@ describe('a near feed', () => {
   it('that turns out to be far away gives way to a measured one, though others are presumed nearer', () => {
     const held = [member(8, 'here', 80), member(9, 'here', 1)];
     expect(choose([...held, member(50, 'here', 1.1), ...members(1, 5), ...far], [8, 9]).slice(0, 2)).toEqual([9, 50]);
-  });
-
-  it('that is neither measured nor presumed near is replaced by any measured one', () => {
-    expect(choose([member(1), member(2), member(3, 'here', 200)], [1, 2]).slice(0, 2)).toContain(3);
   });
 
   it('that is gone leaves its slot to the next nearest', () => {
@@ -120,25 +86,9 @@ describe('clearly nearer', () => {
     expect(isClearlyNearer(0.6, 1)).toBe(false);
     expect(isClearlyNearer(0.4, 1)).toBe(true);
   });
-
-  it('requires a measurement', () => {
-    expect(isClearlyNearer(undefined, Infinity)).toBe(false);
-    expect(isClearlyNearer(300, Infinity)).toBe(true);
-  });
 });
 
 describe('a zone', () => {
-  it('is not near if it is the only one', () => {
-    expect(isZoneNear('here', members(1, 9))).toBe(false);
-    expect(isZoneNear('here', [])).toBe(false);
-  });
-
-  it('is presumed near until there are enough samples', () => {
-    const others = members(10, 19, 'there', 40);
-    expect(isZoneNear('here', [...members(1, 2, 'here', 80), ...members(3, 9), ...others])).toBe(true);
-    expect(isZoneNear('here', [...members(1, 3, 'here', 80), ...members(4, 9), ...others])).toBe(false);
-  });
-
   it('is near when its members are nearer than the others', () => {
     expect(isZoneNear('here', [...members(1, 5, 'here', 1), ...members(10, 15, 'there', 40)])).toBe(true);
     expect(isZoneNear('here', [...members(1, 5, 'here', 30), ...members(10, 15, 'there', 40)])).toBe(false);

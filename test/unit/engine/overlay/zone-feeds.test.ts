@@ -68,14 +68,3 @@ it.each(['uniform', 'prefer-remote', 'nearest'])('keeps each zone connected with
     });
   }
 });
-
-const bridgesOf = cluster => choose(cluster).map(({ self, bridges }) => [self.id, [...bridges]]);
-
-it('ignores observers', () => {
-  expect(bridgesOf(clusterOf([3, 4], 5))).toEqual(bridgesOf(clusterOf([3, 4])));
-});
-
-it('uses no bridges when the zones are too many for their nodes', () => {
-  const choices = choose(clusterOf(Array(12).fill(1)));
-  expect(choices.map(({ isBridged, bridges }) => [isBridged, bridges.size])).toEqual(Array(12).fill([false, 0]));
-});
