@@ -35,10 +35,11 @@ export class Clock extends ScriptedClock {
 }
 
 /** Another member. The test reads what it was sent, and speaks for it. */
-class Member {
+export class Member {
   zone = 'eu';
   path = 'responsive';
   service = 'shop';
+  host = 'pod';
   tags = {};
   /** When it was last heard, if its path is not responsive. */
   heardAt = 0;
@@ -108,7 +109,7 @@ class Member {
         .map(each => groupHandlerName(...each.split(' ')).fullName);
     const interest = hasInterest ? new Interest(maxBytes, new Map(entries)) : undefined;
     const profile = { tags: this.tags, catalog: new Catalog(keys(false), keys(true), interest, handling) };
-    const record = profileRecord(this.id, ++this.version, profile, { service: this.service, host: 'pod' });
+    const record = profileRecord(this.id, ++this.version, profile, { service: this.service, host: this.host });
     for (const body of encodeProfiles([record])) this.send('profiles', 0, body);
   }
 
@@ -222,11 +223,25 @@ export class Lab extends ScriptedClock {
   drains = 0;
 
   /** @param settings see `wireNode()`. */
-  constructor({ id = idOf('eeeeeeee'), cacheBytes = 2 ** 24, network = {}, maxSendQueueBytes, ...settings } = {}) {
+  constructor({
+    id = idOf('eeeeeeee'),
+    cacheBytes = 2 ** 24,
+    network = {},
+    maxSendQueueBytes,
+    logger,
+    isReady = true,
+    ...settings
+  } = {}) {
     super();
     const repairCache = { maxBytes: cacheBytes, maxAgeMs: 30_000 };
     const wired = wireNode(
-      { zone: 'eu', service: 'shop', maxSendQueueBytes, network: { ...this.createNetwork(id), ...network } },
+      {
+        zone: 'eu',
+        service: 'shop',
+        maxSendQueueBytes,
+        ...(logger && { logger }),
+        network: { ...this.createNetwork(id), ...network },
+      },
       { settings: { repairCache, maxMessageBytes: 2 ** 24, deliverToSelf: false, ...settings } },
     );
     const { parts, engine, messaging } = wired;
@@ -237,10 +252,16 @@ export class Lab extends ScriptedClock {
     this.sender = this.delivery.sender;
     this.replaceWire();
     this.watchOutcomes();
-    engine.setSeeds(this.time, []);
     this.listen(['a']);
-    this.report({ type: 'ready', at: this.time });
+    if (!isReady) return;
+    engine.setSeeds(this.time, []);
+    this.ready();
     this.pass(10_000);
+  }
+
+  /** A node with members is then joining for 250 ms, also if it was ready before. */
+  ready() {
+    this.report({ type: 'ready', at: this.time });
   }
 
   /** Whether the node has no timer for messages, except those of the directory. */
@@ -353,7 +374,7 @@ export class Lab extends ScriptedClock {
       canRelay: () => this.canRelay,
       isCongested: id => memberOf(id).isCongested,
       queuedFor: id => (memberOf(id).isAcknowledged ? 0 : 1),
-      busySince: id => (memberOf(id).isAcknowledged ? Infinity : 0),
+      busySince: id => (memberOf(id)?.isAcknowledged === false ? 0 : Infinity),
       incompleteFrom: id => memberOf(id).incomplete,
     });
     watch(engine, 'abandon', (_now, id) => (memberOf(id).incomplete = []));

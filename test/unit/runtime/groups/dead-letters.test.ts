@@ -3,7 +3,7 @@ import { decodeDeadLetter, encodeDeadLetter } from '../../../../lib/runtime/grou
 import { encodeFailure } from '../../../../lib/runtime/messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { encode, GroupLab, ONCE, takeEvents, takeKinds } from './group-lab.js';
-import { times, TOOL } from '../delivery/lab.js';
+import { times, TOOL } from '../node-lab.js';
 
 const ORIGIN = { id: 'a'.repeat(32), zone: 'ap' };
 const ERROR = { name: 'TypeError', message: 'No.' };
@@ -84,6 +84,7 @@ describe('the dead letter of an adopted event', () => {
     [{ zone: 'us', path: 'silent' }, 0],
     [{ zone: 'us', service: 'other' }, 0],
   ])('for zone "us" from zone "ap" goes to an heir with %j %i times', (fields, count) => {
+    worker = lab.addWorker({ ...ONCE, hasInterest: false }, { zone: 'us' });
     const heir = addHeir(fields);
     fail({ zones: ['us'] });
     expect(heir.take('deadLetter')).toHaveLength(count);
@@ -94,7 +95,7 @@ describe('the dead letter of an adopted event', () => {
     fail();
     lab.answer(first, first.take('deadLetter'), 'deadLetterRefused');
     expect([first, second].map(each => each.take('deadLetter').length)).toEqual([0, 1]);
-    first.discardStream();
+    lab.renewStream(first);
     fail();
     expect([first, second].map(each => each.take('deadLetter').length)).toEqual([1, 0]);
   });
@@ -207,11 +208,8 @@ describe('a node that has adopted events', () => {
   );
 
   it('chooses three witnesses, on other hosts and then of other services first', () => {
-    lab.self.setProfile();
-    lab.self.host = 'here';
-    const members = [{ host: 'here' }, { host: 'here', service: 'mail' }, {}, { service: 'mail' }].map(fields =>
-      addOther(fields),
-    );
+    const { host } = lab.node.instance;
+    const members = [{ host }, { host, service: 'mail' }, {}, { service: 'mail' }].map(fields => addOther(fields));
     adopt();
     expect(records(members[3])[0].witnesses).toEqual([3, 2, 1].map(i => members[i].id));
     expect(records(members[0])).toEqual([]);
@@ -278,13 +276,14 @@ describe('a witness', () => {
     [1, 'up to 1 event may'],
     [3, 'up to 3 events may'],
   ])('reports %i events once if their owner crashes', (count, text) => {
+    const name = lab.nameOf(worker);
     report(count);
     worker.discardStream();
     expect(lab.logs).toEqual([]);
     lose();
     lab.delivery.stop();
     expect([lab.logs, lab.delivery.metrics.groupEventsLost, lab.losses]).toEqual([
-      [expect.stringContaining(`${text} have been lost with ${worker.id}`)],
+      [expect.stringContaining(`${text} have been lost with ${name}`)],
       count,
       [],
     ]);

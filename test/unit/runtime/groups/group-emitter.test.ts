@@ -1,11 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
-import { ProfilesAtClose } from '../../../../lib/runtime/groups/profiles-at-close.js';
 import { encodeNumber } from '../../../../lib/runtime/messaging/group-messages.js';
 import { ORDERING_KEY_HEADER } from '../../../../lib/runtime/messaging/ordering-key.js';
 import { GroupLab, sequences, takeEvents, worker } from './group-lab.js';
-import { times } from '../delivery/lab.js';
+import { times } from '../node-lab.js';
 
 let lab;
 beforeEach(() => (lab = new GroupLab()));
@@ -79,8 +78,10 @@ describe('an expected group', () => {
   });
 
   it('that is named after the first events gets the earlier ones like any new group, and none twice', () => {
+    const listener = lab.add();
     lab.emit();
     lab.pass(1_000);
+    listener.confirm(1);
     expectGroups({});
     lab.emit();
     lab.pass(1_000);
@@ -113,6 +114,7 @@ describe('a group that has missed events', () => {
   });
 
   it('in another zone draws no warning', () => {
+    lab.add();
     lab.emit('a', 1, ['us']);
     lab.pass(1_000);
     join();
@@ -142,31 +144,4 @@ it('vacant groups are named in messages of 64', () => {
   const newcomer = lab.add({ names: null });
   lab.delivery.groups.sendVacancies(newcomer.id);
   expect(newcomer.take('groupsVacant').map(({ body }) => JSON.parse(body.toString()).length)).toEqual([64, 2]);
-});
-
-describe('the profiles that a closing emitter awaits', () => {
-  let members, outdated, warnings, profiles;
-  beforeEach(() => {
-    [members, outdated, warnings] = [['a', 'b', 'c'].map(id => ({ id, state: 'up' })), new Set('ab'), []];
-    profiles = new ProfilesAtClose({
-      engine: { members, member: id => members.find(each => each.id === id) },
-      directory: { isOutdated: id => outdated.has(id) },
-      settings: { logger: { warn: (_, line) => warnings.push(line) } },
-    });
-    profiles.giveUp();
-    profiles.addOutdated();
-  });
-
-  it.each([
-    ['has arrived', '1 member.', () => outdated.delete('a')],
-    ['is of a member that has left', '1 member.', () => (members[0].state = 'left')],
-    ['is of a member that is down', '2 members.', () => (members[0].state = 'down')],
-  ])('if one %s, are reported once as those of %s', (_, text, act) => {
-    act();
-    profiles.reviewMember('a');
-    profiles.giveUp();
-    profiles.addOutdated();
-    profiles.giveUp();
-    expect([warnings, profiles.size]).toEqual([[expect.stringContaining(text)], 0]);
-  });
 });

@@ -1,9 +1,17 @@
-import { encodeGroupMessage, encodeNumber, HANDS_OVER } from '../../../../lib/runtime/messaging/group-messages.js';
+import {
+  decodeGroupMessage,
+  decodeWithHeader,
+  encodeGroupMessage,
+  groupHandlerName,
+  encodeNumber,
+  HANDS_OVER,
+} from '../../../../lib/runtime/messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { WaitingLine } from '../../../../lib/runtime/messaging/waiting-line.js';
 import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { ORDERING_KEY_HEADER } from '../../../../lib/runtime/messaging/ordering-key.js';
-import { Lab } from '../delivery/lab.js';
+import { override, watch } from '../../../support/nodes/wired-node.js';
+import { Lab, Member } from '../node-lab.js';
 
 export const worker = (handling, groups = ['g a', 'g b']) => ({ names: null, groups, handling });
 const attempts = [['g', 'a', false, 3]];
@@ -21,12 +29,67 @@ export const takeEvents = member => [...member.take('groupEvent'), ...member.tak
 export const encode = (sequence, more) =>
   encodeGroupMessage({ sequence, group: 'g', attempt: 1, pattern: 'a', payload: NO_BYTES, ...more });
 
+const OTHER_LOGS = /^Joined cluster|GWYH_EVENT_MISSED/;
+
+const DECODERS = {
+  [Kind.groupEvent]: decodeGroupMessage,
+  [Kind.groupEventWithHeader]: decodeWithHeader,
+  [Kind.groupOffer]: decodeWithHeader,
+};
+const decode = message => ({ ...message, ...DECODERS[message.kind]?.(message.body) });
+
 /** A node that owns events of group "g", and may be a member of it. */
 export class GroupLab extends Lab {
   readonly owner = this.delivery.groupSender;
   /** The events that this node's handlers were given. */
   readonly held = [];
+  /** The members that it has asked for their profiles. */
+  readonly fetched = new Set();
   private lastSequence = 0;
+
+  /** @param options.maxSendQueueBytes can be less than a node accepts, so that a few events fill the memory. */
+  constructor({ maxSendQueueBytes = 2 ** 27, ...options } = {}) {
+    const logs = [];
+    const log = line => void (OTHER_LOGS.test(line) || logs.push(line));
+    super({ logger: { log, warn: log, error: log }, closeTimeoutMs: 4_000, ...options });
+    override(this.messaging.messenger, { maxBytes: maxSendQueueBytes });
+    override(this.owner.budget, { limit: maxSendQueueBytes });
+    // Each jitter is in the middle of its range.
+    this.parts.settings.network.random = bytes => bytes.set([0, 0, 0, 128]);
+    Object.assign(this, { logs, self: new Member(this, this.self.id), router: this.messaging.client.parts.router });
+    this.parts.onLoss = loss => this.losses.push(loss);
+    this.extendWire();
+    this.preferEarlierMembers();
+  }
+
+  add(profile, { path = undefined, ...fields } = {}) {
+    const member = super.add(profile, fields);
+    if (path !== undefined) member.setPath(path);
+    return member;
+  }
+
+  /** The stream to the member is discarded, and the member then answers again. */
+  renewStream(member) {
+    member.discardStream();
+    member.setPath('responsive');
+  }
+
+  nameOf({ id }) {
+    return this.parts.labels.nameOf(id);
+  }
+
+  /** The statistics of its emits. */
+  meterOf(pattern = 'a') {
+    return this.parts.meters.emitted(pattern);
+  }
+
+  /** The balancer learns that so many events of "g" have just failed at the member. */
+  recordFailures({ id }, count: number) {
+    const query = { routeId: 'failures', handler: groupHandlerName('g', 'a'), mustAdvertise: true };
+    const { balancer, candidate } = this.router.targetOf(query, id);
+    for (let i = 0; i < count; i++)
+      balancer.record(candidate, 'failed', this.time, candidate.begin(this.time), this.time);
+  }
 
   /** A member that has answered the registration. */
   addWorker(profile = ONCE, fields = {}) {
@@ -81,6 +144,43 @@ export class GroupLab extends Lab {
 
   get reasons() {
     return this.losses.map(({ sequence, reason, mayHaveRun }) => [sequence, reason, mayHaveRun]);
+  }
+
+  /** Messages to this node wait in `self.inbox`. Group events for a congested member stay in the queue of its stream. */
+  private extendWire() {
+    const { engine, self } = this;
+    const { messenger } = this.messaging;
+    const [send, sendRemote] = [engine.send.bind(engine), messenger.send.bind(messenger)];
+    override(engine, {
+      agreesWithReadyLink: true,
+      areMembersInSync: true,
+      abandon() {},
+      send: (now, to, message) => {
+        const { isCongested, congestedKind = Kind.groupEvent } = this.members.get(to) ?? {};
+        return isCongested && message.kind === congestedKind ? { state: 'waiting' } : send(now, to, decode(message));
+      },
+    });
+    override(engine.unicast, { withdraw: () => true, queuedInLane: id => Number(this.members.get(id).isCongested) });
+    override(messenger, {
+      send: (to, kind, id, body = NO_BYTES, ...rest) =>
+        to === self.id ? self.record(decode({ kind, id, body })) : sendRemote(to, kind, id, body, ...rest),
+    });
+    watch(engine, 'send', (_now, to, { kind }) => kind === Kind.want && this.fetched.add(to));
+  }
+
+  /** So that a test knows where an event goes, the router is offered one member at a time, in the order they were added. */
+  private preferEarlierMembers() {
+    const { router } = this;
+    const [choose, chooseByKey] = [router.choose.bind(router), router.chooseByKey.bind(router)];
+    const firstOf = (chooseWithout, excluded) => {
+      const ids = [...this.members.keys(), this.self.id];
+      const choices = ids.values().map(id => chooseWithout([...(excluded ?? []), ...ids.filter(each => each !== id)]));
+      return choices.find(choice => typeof choice !== 'string') ?? chooseWithout(excluded);
+    };
+    override(router, {
+      choose: (query, excluded, now) => firstOf(ids => choose(query, ids, now), excluded),
+      chooseByKey: (query, key, excluded, now) => firstOf(ids => chooseByKey(query, key, ids, now), excluded),
+    });
   }
 }
 

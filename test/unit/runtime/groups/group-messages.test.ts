@@ -11,7 +11,7 @@ import {
   withoutHeader,
 } from '../../../../lib/runtime/messaging/group-messages.js';
 import { encode } from './group-lab.js';
-import { times } from '../delivery/lab.js';
+import { times } from '../node-lab.js';
 
 function withJson(json) {
   const length = Buffer.alloc(2);

@@ -1,18 +1,15 @@
-import { expect, it, vi } from 'vitest';
-import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
-import { Heir } from '../../../../lib/runtime/groups/heir.js';
+import { expect, it } from 'vitest';
+import { GroupLab } from './group-lab.js';
 
 it.each([
-  ['announce', 'stores dead letters', { stores: true }, true, 1],
-  ['announce', 'stores none', {}, false, 0],
-  ['announce', 'refuses them already', { stores: true, phase: 'refusingDeadLetters' }, false, 0],
-  ['resign', 'is an heir', { isHeir: true }, false, 1],
-  ['resign', 'is no heir', {}, false, 0],
-])('%s() of a node that %s updates its profile only if needed', (method, _, given, expected, changes) => {
-  const { stores = false, isHeir = false, phase = 'draining' } = given;
-  const shutdown = new ShutdownState(0);
-  shutdown.enter(phase, 0);
-  const handlers = { groups: { isHeir, takesDeadLetters: () => stores }, changed: vi.fn<() => void>() };
-  new Heir({ messenger: { on() {} }, shutdown, handlers })[method]();
-  expect([handlers.groups.isHeir, handlers.changed.mock.calls.length]).toEqual([expected, changes]);
+  ['stores dead letters', true, 'draining', true],
+  ['stores none', false, 'draining', false],
+  ['refuses them already', true, 'refusingDeadLetters', false],
+])('a closing node that %s says in its profile whether it is an heir, until it resigns', (_, stores, phase, isHeir) => {
+  const lab = new GroupLab();
+  const isAnnounced = () => lab.parts.handlers.profile.catalog.handling.heir === true;
+  lab.ownGroups.takesDeadLetters = () => stores;
+  lab.shutdown.enter(phase, lab.time);
+  const states = ['announce', 'resign'].map(method => (lab.delivery.heir[method](), isAnnounced()));
+  expect(states).toEqual([isHeir, false]);
 });

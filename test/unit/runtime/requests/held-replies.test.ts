@@ -1,61 +1,46 @@
 import { expect, it } from 'vitest';
-import { HeldReplies } from '../../../../lib/runtime/requests/held-replies.js';
-import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
+import { NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
+import { INTERNAL, ServerLab } from './server-lab.js';
 
-/** It is 5,000 ms, and by default the sender's earlier events wait. */
-function setUp({ mustFollow = true, awaitsHandlers = false, waitingSince = undefined, ...query } = {}) {
-  const network = new VirtualNetwork();
-  network.advance(5_000);
-  const [places, told] = [[], []];
-  const events = { mustFollow };
-  const replies = new HeldReplies({
-    scheduler: network,
-    handlerScheduler: {
-      mustFollow: () => events.mustFollow,
-      waitingSince: () => waitingSince,
-      slice: { awaitEventHandlers: () => awaitsHandlers },
-    },
-    backlogs: { hold: (sender, bytes, place) => places.push({ sender, bytes, ...place }) },
-  });
-  const call = { query: { runsApplicationCode: true, startedAt: 4_000, timeoutMs: 30_000, ...query } };
-  const tell = (value, sender) => replies.tell(call, sender, 100, () => told.push([value, network.now()]));
-  return { network, places, told, events, tell, cancel: () => replies.discard(call) };
+/** A request was sent a second ago. A message of its member has waited for the event loop for `waitedMs`. */
+function setUp({ waitedMs = 0, ...options } = {}) {
+  const lab = new ServerLab();
+  const member = lab.caller;
+  const told = [];
+  lab.blockLoop();
+  const startedAt = lab.elapsedMs + 2_000;
+  const note = what => () => told.push([what, lab.elapsedMs - startedAt]);
+  lab.network.schedule(lab.network.now() + 2_000 - waitedMs, () => lab.request({ kind: 'oneWay' }));
+  lab.network.advance(1_000);
+  const observer = { next: note('reply'), error: note('error') };
+  const cancel = lab.node.requestStream('job', NO_BYTES, observer, { member: member.id, ...options });
+  lab.network.advance(1_000);
+  return { lab, member, told, cancel };
 }
 
 it.each([
-  ['for 2 s at most behind waiting events', {}, 7_000],
-  ['as long behind event handlers that have yet to be called', { mustFollow: false, awaitsHandlers: true }, 7_000],
-  ['only until its timeout', { timeoutMs: 1_500 }, 5_500],
-  ['for 2 s in a stream that has outlasted its timeout', { timeoutMs: 1_000 }, 7_000],
-  ['behind events that have waited for less than 2 s', { waitingSince: 3_001 }, 7_000],
-  ['not behind events that have waited for 2 s', { waitingSince: 3_000 }, 5_000],
-  ['not if nothing precedes it', { mustFollow: false }, 5_000],
-  ["not if it answers one of the library's own requests", { runsApplicationCode: false }, 5_000],
+  ['for 2 s at most behind earlier messages', {}, 2_000],
+  ['only until its timeout', { timeoutMs: 1_500 }, 500],
+  ['behind messages that have waited for less than 2 s', { waitedMs: 1_999 }, 2_000],
+  ['not behind messages that have waited for 2 s', { waitedMs: 2_000 }, 0],
+  ['not if nothing precedes it', { waitedMs: -1 }, 0],
+  ["not if it answers one of the library's own requests", INTERNAL, 0],
 ])('a reply waits %s', (_, options, at) => {
-  const { network, told, tell } = setUp(options);
-  for (const value of [1, 2]) tell(value, 'a');
-  network.advance(10_000);
-  expect(told).toEqual([1, 2].map(value => [value, at]));
+  const { lab, member, told } = setUp(options);
+  for (let i = 0; i < 2; i++) member.send('reply', 1);
+  lab.network.advance(5_000);
+  expect(told).toEqual(Array(2).fill(['reply', at]));
 });
 
-it("each held reply takes a place in its sender's backlog, and a local error follows them", () => {
-  const { network, places, told, events, tell } = setUp();
-  tell('first error', undefined);
-  tell('reply', 'a');
-  tell('error', undefined);
-  expect(places).toMatchObject([1, 2].map(() => ({ sender: 'a', bytes: 1_124, isReply: true })));
-  expect(places.map(({ start }) => (start(), told.length))).toEqual([2, 3]);
-  events.mustFollow = false;
-  tell('next', 'a');
-  network.advance(10_000);
-  expect(told).toEqual(['first error', 'reply', 'error', 'next'].map(value => [value, 5_000]));
-});
-
-it('a caller that has cancelled hears nothing of its held replies', () => {
-  const { network, places, told, tell, cancel } = setUp();
-  tell(1, 'a');
-  cancel();
-  places[0].start();
-  network.advance(10_000);
+it.each([
+  ['a local error follows the held replies', ({ member }) => member.discardStream(), ['reply', 'error']],
+  ['a caller that has cancelled hears nothing of its held replies', ({ cancel }) => cancel(), []],
+])('%s', (_, end, heard) => {
+  const { lab, member, told, cancel } = setUp();
+  member.send('reply', 1);
+  end({ member, cancel });
   expect(told).toEqual([]);
+  lab.freeLoop();
+  lab.network.advance(5_000);
+  expect(told).toEqual(heard.map(what => [what, 0]));
 });

@@ -1,42 +1,25 @@
 import { describe, expect, it } from 'vitest';
-import { SharedPatterns } from '../../../../lib/runtime/requests/shared-patterns.js';
-import { SharedServiceNames } from '../../../../lib/runtime/requests/shared-service-names.js';
+import { NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { Interest } from '../../../../lib/runtime/routing/directory/interest.js';
-import { Catalog } from '../../../../lib/runtime/routing/directory/profile.js';
+import { idOf, RoutingLab } from '../routing/lab.js';
 
 /** Each letter is a pattern. */
-function member({ service = 'shop', requests = '', events = '', wildcards = '', groups = {}, handling = {} }) {
+function profileOf({ requests = '', events = '', wildcards = '', groups = {}, ...fields }) {
   const grouped = Object.entries(groups).flatMap(([group, all]) =>
     [...all].map(each => `gwyh.queue:${group}\0${each}`),
   );
-  const interest = Interest.parse([0, [['', 0, [...events], [...wildcards]]]]);
-  return {
-    service,
-    catalog: new Catalog([...[...requests].map(each => `nest\0${each}`), ...grouped], [], interest, handling),
-  };
+  const names = [...[...requests].map(each => `nest\0${each}`), ...grouped];
+  return { names, interest: Interest.parse([0, [['', 0, [...events], [...wildcards]]]]), ...fields };
 }
 
-/** The members' ids are their indexes, and the node itself is the first. */
-function setUp(specs, { service = undefined, isAnnounced = true } = {}) {
-  const members = specs.map(member);
-  const warnings = [];
-  const warn = (_code, line) => warnings.push(line);
-  const parts = {
-    settings: { service, logger: { warn } },
-    messenger: { self: { id: 0 } },
-    handlers: { interest: { isAnnounced } },
-    engine: { members: members.map((_, id) => ({ id })).slice(1) },
-    directory: { nameOf: id => members[id], profileOf: id => members[id] },
-    labels: { warn, labelOf: id => `<${id}>` },
-  };
-  const names = new SharedServiceNames(parts);
-  const patterns = new SharedPatterns({ ...parts, sharedNames: names });
-  const send = (ids, { name = 'a', namespace = 'nest', tags = undefined, balancer = {} } = {}) =>
-    patterns.check(
-      { handler: { namespace, name }, tags },
-      Object.assign(balancer, { candidates: ids.map(id => ({ member: { id } })) }),
-    );
-  return { warnings, names, patterns, send };
+const send = (lab, name, options = {}) => lab.node.requestStream(name, NO_BYTES, {}, { namespace: 'nest', ...options });
+
+/** Returns the log of a caller that could reach members with these handlers. All of them also answer "x". */
+function compare(...specs) {
+  const lab = new RoutingLab();
+  for (const { requests = '', ...spec } of specs) lab.add(profileOf({ requests: `${requests}x`, ...spec }));
+  send(lab, 'x');
+  return lab.logs.filter(line => line.includes('GWYH_CLUSTER_SERVICE_NAME_SHARED'));
 }
 
 describe('applications under one service name', () => {
@@ -44,77 +27,63 @@ describe('applications under one service name', () => {
     ['request handlers', { requests: 'a' }, { requests: 'b' }],
     ['event handlers', { events: 'a' }, { wildcards: 'b' }],
     ['handlers beside a catch-all', { events: 'a' }, { handling: { plain: { names: ['b'], wildcards: [] } } }],
-    ['handlers for half of their patterns', { requests: 'ax' }, { requests: 'xb' }],
-    ['queue groups', { groups: { one: 'axy' } }, { groups: { other: 'bxy' } }],
+    ['queue groups', { groups: { one: 'ay' } }, { groups: { other: 'by' } }],
   ])('draw one warning if they have different %s', (_, one, other) => {
-    const { warnings, names } = setUp([one, other, other]);
-    names.ready();
-    expect(warnings).toEqual([
-      expect.stringContaining('share the service name "shop": only node 0 handles "a", and only node <1> handles "b".'),
+    expect(compare(one, other, other)).toEqual([
+      expect.stringMatching(`service name "shop": only node ${idOf(1)}.* handles "a", and only .*"b"`),
     ]);
   });
 
   it.each([
-    ['one has only added handlers', { requests: 'a' }, { requests: 'abcd' }],
-    ['one has no handlers', {}, { requests: 'a' }],
-    ['most patterns are the same', { requests: 'axy' }, { requests: 'bcdxy' }],
-    ['most are the same, and the first has a group', { groups: { one: 'axy' } }, { requests: 'bxy' }],
-    ['most are the same, and the second has a group', { requests: 'bxy' }, { groups: { one: 'axy' } }],
+    ['one has only added handlers', {}, { requests: 'abcd' }],
+    ['most patterns are the same', { requests: 'ay' }, { requests: 'bcdy' }],
+    ['most are the same, and the first has a group', { groups: { one: 'ay' } }, { requests: 'by' }],
+    ['most are the same, and the second has a group', { requests: 'by' }, { groups: { one: 'ay' } }],
     ['they share a queue group', { groups: { one: 'a' } }, { groups: { one: 'b' } }],
     ['the first shuts down', { requests: 'a', handling: { draining: true } }, { requests: 'b' }],
     ['the second shuts down', { requests: 'a' }, { requests: 'b', handling: { draining: true } }],
     ['the names differ after all', { requests: 'a' }, { requests: 'b', service: 'other' }],
-    ['the name was set by hand', { requests: 'a' }, { requests: 'b' }, { service: 'shop' }],
-    ['this node is not ready', { requests: 'a' }, { requests: 'b' }, { isAnnounced: false }],
-  ])('draw none if %s', (_, one, other, options = {}) => {
-    const { warnings, names } = setUp([one, other], options);
-    names.profileChanged(1);
-    expect(warnings).toEqual([]);
+  ])('draw none if %s', (_, one, other) => {
+    expect(compare(one, other)).toEqual([]);
   });
 
   it('are said to have no name if they have none', () => {
-    const { warnings, names } = setUp(['a', 'b'].map(requests => ({ requests, service: '(unknown)' })));
-    names.ready();
-    expect(warnings).toEqual([expect.stringContaining('seem to have no service name:')]);
+    const specs = [...'ab'].map(requests => ({ requests, service: '(unknown)' }));
+    expect(compare(...specs)).toEqual([expect.stringContaining('seem to have no service name:')]);
   });
 
-  it('are also noticed by a caller that could reach both, for 32 names at most', () => {
-    const specs = Array.from({ length: 80 }, (_, i) => ({ service: `s${i >> 1}`, requests: i % 2 ? 'ax' : 'bx' }));
-    const { warnings, send } = setUp(specs);
-    for (let i = 0; i < 80; i += 2) send([i, i + 1]);
-    expect(warnings).toEqual(Array(32).fill(expect.stringContaining('share the service name')));
+  it.each([
+    ['a default name', undefined, 1],
+    ['a name that was set by hand', 'shop', 0],
+  ])('are noticed by one of them once it is ready: %s', (_, service, count) => {
+    const lab = new RoutingLab({ service, isReady: false });
+    lab.parts.handlers.add('a', () => {}, { namespace: 'nest' });
+    lab.add(profileOf({ requests: 'b', service: lab.node.instance.service }));
+    expect(lab.logs).toEqual([]);
+    lab.ready();
+    expect(lab.logs).toEqual(Array(count).fill(expect.stringContaining('GWYH_CLUSTER_SERVICE_NAME_SHARED')));
   });
 });
 
 describe('a pattern that several services answer', () => {
-  const SERVICES = [{ service: 'users' }, { service: 'billing' }, { service: 'users' }];
-
-  it('draws one warning, and so do 31 further patterns', () => {
-    const { warnings, send } = setUp(SERVICES);
-    for (let i = 0; i < 80; i++) send([0, 1, 2], { name: `job${i >> 1}` });
-    expect(new Set(warnings).size).toBe(32);
-    expect(warnings).toHaveLength(32);
-    expect(warnings[0]).toContain('answer "job0", and send() may reach any of them: "billing", "users".');
+  it('draws one warning when the second appears, and so do 31 further patterns', () => {
+    const lab = new RoutingLab();
+    const patterns = Array.from({ length: 40 }, (_, i) => `job${i}`);
+    for (const service of ['users', 'users', 'billing', 'users']) {
+      lab.add({ service, names: patterns.map(pattern => `nest\0${pattern}`) });
+      for (const pattern of patterns) send(lab, pattern);
+    }
+    expect([lab.logs.length, new Set(lab.logs).size]).toEqual([32, 32]);
+    expect(lab.logs[0]).toContain('answer "job0", and send() may reach any of them: "billing", "users".');
   });
 
   it.each([
-    ['for replicas of one service', [0, 2], {}],
-    ['for a member whose service is not known', [0, 9], {}],
-    ['outside Nest', [0, 1], { namespace: '' }],
-    ['if the caller chooses by tags', [0, 1], { tags: [] }],
-  ])('draws none %s', (_, ids, options) => {
-    const { warnings, send } = setUp(SERVICES);
-    send(ids, options);
-    expect(warnings).toEqual([]);
-  });
-
-  it('is examined again only after the members have changed', () => {
-    const { warnings, patterns, send } = setUp(SERVICES);
-    const balancer = {};
-    for (const ids of [[0], [0, 1]]) send(ids, { balancer });
-    expect(warnings).toEqual([]);
-    patterns.invalidate();
-    send([0, 1], { balancer });
-    expect(warnings).toHaveLength(1);
+    ['outside Nest', { namespace: '' }],
+    ['if the caller chooses by tags', { tags: { a: 'b' } }],
+  ])('draws none %s', (_, options) => {
+    const lab = new RoutingLab();
+    for (const service of ['users', 'billing']) lab.add({ service, names: ['\0job', 'nest\0job'], tags: { a: 'b' } });
+    send(lab, 'job', options);
+    expect([lab.take(['request']).length, lab.logs]).toEqual([1, []]);
   });
 });

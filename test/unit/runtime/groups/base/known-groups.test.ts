@@ -2,11 +2,13 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { GwyhMessageTooLargeError } from '../../../../../lib/shared/errors.js';
 import { KnownGroups } from '../../../../../lib/runtime/groups/base/known-groups.js';
 import { encodeNumber, groupHandlerName } from '../../../../../lib/runtime/messaging/group-messages.js';
-import { Lab, times } from '../../delivery/lab.js';
+import { times } from '../../node-lab.js';
+import { override } from '../../../../support/nodes/wired-node.js';
+import { GroupLab } from '../group-lab.js';
 
 let lab;
 beforeEach(() => {
-  lab = new Lab();
+  lab = new GroupLab();
   // A group that starts in the cluster's first minute gets all events.
   lab.pass(60_000);
 });
@@ -49,7 +51,7 @@ describe('a new group', () => {
     emitEachSecond(3);
     const [young, old] = [join(), join(), join(['h a'])];
     expect(answer(young, 1_500)).toEqual([]);
-    young.become('up');
+    young.setPath('responsive');
     expect(answer(old, 2_500)).toEqual([2, 3]);
   });
 
@@ -70,12 +72,11 @@ describe('a new group', () => {
     emitEachSecond(2);
     const first = join();
     answer(first, 1_500);
-    first.become('up');
+    first.setPath('responsive');
     expect(first.inbox).toEqual([]);
-    first.discardStream();
-    first.become('up');
+    lab.renewStream(first);
     expect([first.inbox.length, answer(first, 1_500)]).toEqual([1, []]);
-    first.announce({ names: null, groups: ['g a'] });
+    first.announce({ names: ['x'], groups: ['g a'] });
     expect([answer(first, 2_500), join().inbox]).toEqual([[1], []]);
   });
 
@@ -103,7 +104,7 @@ describe('a new group', () => {
     emitEachSecond(1);
     lab.pass(40_000);
     emitEachSecond(1);
-    lab.self.announce({ groups: ['g a'] });
+    lab.joinGroup();
     expect([lab.self.inbox, lab.delivery.pending, lab.losses]).toEqual([[], 1, []]);
   });
 });
@@ -112,7 +113,7 @@ const isLearning = () => lab.delivery.groups.fetchMissingGroups(lab.time);
 
 describe('a new emitter', () => {
   beforeEach(() => {
-    lab = new Lab({ isReady: false });
+    lab = new GroupLab({ isReady: false });
     lab.pass(60_000);
   });
 
@@ -136,9 +137,8 @@ describe('a new emitter', () => {
   });
 
   it.each([
-    ['is joining', () => (lab.isJoining = true)],
     ['lacks a profile', () => lab.add(null)],
-    ['lacks the member list', () => [lab.add(), (lab.wasListConfirmed = false)]],
+    ['lacks the member list', () => [lab.add(), override(lab.engine, { agreesWithReadyLink: false })]],
   ])('that %s looks for groups for 5 s, once it has emitted', (_, act) => {
     act();
     lab.ready();
@@ -154,10 +154,10 @@ describe('a new emitter', () => {
   it.each([() => lab.emit(), () => lab.delivery.groups.takeSequence()])(
     'stops looking when it knows all members (%#)',
     emit => {
-      lab.wasListConfirmed = false;
+      lab.add();
       lab.ready();
       emit();
-      lab.pass(1);
+      lab.pass(300);
       lab.add(null);
       expect(isLearning()).toBe(false);
     },
@@ -170,6 +170,7 @@ describe('a new emitter', () => {
     times(size, () => lab.add(null));
     lab.ready();
     lab.emit();
+    lab.pass(250);
     expect([isLearning(), lab.fetched.size]).toEqual([true, atOnce]);
     lab.pass(2_000);
     expect(lab.fetched.size).toBe(later);
@@ -254,7 +255,7 @@ describe('a lookup', () => {
 });
 
 it('earlier events that do not fit the memory are reported to the emitter', () => {
-  lab = new Lab({ maxSendQueueBytes: 10_000 });
+  lab = new GroupLab({ maxSendQueueBytes: 10_000 });
   times(2, () => lab.emit('a', 6_000));
   expect([answer(join(), 100), lab.losses]).toMatchObject([[1], [{ reason: 'full' }]]);
 });
@@ -262,12 +263,14 @@ it('earlier events that do not fit the memory are reported to the emitter', () =
 it('a vacancy of one group does not limit the catch-up of another', () => {
   emitEachSecond(1);
   answer(join(['h b']), 0);
-  lab.engine.members[0].become('left');
+  [...lab.members.values()][0].become('left');
   expect(answer(join(), 2_000)).toEqual([1]);
 });
 
 it('an emitter that never learns all members stops polling', () => {
-  lab.isJoining = true;
+  lab = new GroupLab({ isReady: false });
+  lab.add(null);
+  lab.ready();
   lab.emit();
   lab.pass(60_000);
   expect(lab.isIdle).toBe(true);

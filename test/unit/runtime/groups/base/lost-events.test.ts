@@ -1,22 +1,17 @@
 import { beforeEach, expect, it } from 'vitest';
-import { explainLoss, isReason, LostEvents } from '../../../../../lib/runtime/groups/base/lost-events.js';
-import { Meters } from '../../../../../lib/runtime/monitoring/statistics/meters.js';
-import { Clock, times } from '../../delivery/lab.js';
+import { explainLoss, isReason } from '../../../../../lib/runtime/groups/base/lost-events.js';
+import { times } from '../../node-lab.js';
+import { GroupLab } from '../group-lab.js';
 
-let clock, lines, lost;
+let lab, lost;
 beforeEach(() => {
-  [clock, lines] = [new Clock(), []];
-  lost = new LostEvents({
-    settings: { logger: { warn: (_code, line) => lines.push(line) } },
-    scheduler: clock.scheduler,
-    meters: new Meters(clock.scheduler),
-    onLoss() {},
-  });
+  lab = new GroupLab();
+  ({ lost } = lab.delivery);
 });
 
 function lose(more) {
   lost.add({ group: 'g', pattern: 'a', reason: 'full', ...more });
-  clock.pass(0);
+  lab.pass(0);
 }
 
 it.each([
@@ -27,14 +22,14 @@ it.each([
   ...[{ mayHaveRun: true }, { reason: 'closed' }, { reason: 'memberLost' }].map(each => [each, 'may not have run']),
 ])('a loss with %j is logged as %s', (loss, text) => {
   lose(loss);
-  expect(lines).toEqual([expect.stringContaining(text)]);
+  expect(lab.logs).toEqual([expect.stringContaining(text)]);
 });
 
 it('further losses are summed up after 10 s, in at most 32 lines', () => {
   times(3, () => lose());
   times(40, i => lose({ group: `g${i}` }));
-  clock.pass(10_000);
-  expect([lines.length, lines[1], lost.counters.groupEventsLost]).toEqual([
+  lab.pass(10_000);
+  expect([lab.logs.length, lab.logs[1], lost.counters.groupEventsLost]).toEqual([
     33,
     expect.stringContaining('2 events (first "a")'),
     43,
@@ -44,7 +39,7 @@ it('further losses are summed up after 10 s, in at most 32 lines', () => {
 it('a loss is not logged if the member or the caller has the error', () => {
   lose({ reason: 'failed' });
   lose({ confirm: true });
-  expect([lines, lost.counters]).toEqual([[], { groupEventsLost: 0, groupEventsFailed: 1 }]);
+  expect([lab.logs, lost.counters]).toEqual([[], { groupEventsLost: 0, groupEventsFailed: 1 }]);
 });
 
 const error = { name: 'Error', message: 'declined' };

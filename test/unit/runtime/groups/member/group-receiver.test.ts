@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { encodeGroupMessage } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
-import { Lab } from '../../delivery/lab.js';
+import { GroupLab } from '../group-lab.js';
 
 let lab, emitter, events, leave;
 beforeEach(() => {
-  [lab, events] = [new Lab({ maxMessageBytes: 100 }), []];
+  [lab, events] = [new GroupLab({ maxMessageBytes: 100 }), []];
   emitter = lab.add();
   const listener = ({ pattern }, event) => pattern === 'a' && events.push(event) > 0;
   leave = lab.ownGroups.join([{ group: 'g', pattern: 'a' }], listener);

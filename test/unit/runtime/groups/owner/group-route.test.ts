@@ -1,30 +1,33 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { GroupRoute } from '../../../../../lib/runtime/groups/owner/group-route.js';
 import { KeySizes } from '../../../../../lib/runtime/groups/owner/key-sizes.js';
-import { times } from '../../delivery/lab.js';
+import { MemoryBudget } from '../../../../../lib/runtime/messaging/memory-budget.js';
+import { times } from '../../node-lab.js';
+import { encode, GroupLab, ONCE } from '../group-lab.js';
 
-const MAX_BYTES = 3_200;
+const MAX_BYTES = 2 ** 26;
+/** A route may take this much of a queue that is half full. */
+const SHARE = MAX_BYTES / 32;
 const EVENT = { sequence: 1, body: { length: 10 } };
 
-let route, paths, isHalfFull, running;
-
-const candidatesOf = () => Object.entries(paths).map(([id, path]) => ({ member: { id }, health: { path } }));
+let lab, route, budget, silent, responsive;
 
 function create(destination = {}) {
-  const parts = {
-    router: { candidatesOf },
-    reachability: { pathOf: id => paths[id] },
-    labels: { nameOf: id => `pod-${id}` },
-    messenger: { maxBytes: MAX_BYTES },
-    settings: { requestTimeoutMs: 30_000 },
-    scheduler: { now: () => 1_000 },
-  };
-  const budget = { admits: (_, bytes) => !isHalfFull && bytes <= MAX_BYTES / 2 };
-  route = new GroupRoute({ group: 'g', pattern: 'a', ...destination }, parts, budget, { countRunning: () => running });
+  const { parts } = lab.delivery.services;
+  route = new GroupRoute(
+    { routeId: 'route', group: 'g', pattern: 'a', ...destination },
+    parts,
+    budget,
+    lab.delivery.groupReceiver,
+  );
 }
 
+const fillHalf = () => budget.charge({ bytes: 0 }, MAX_BYTES / 2 + 1);
+const nameOf = member => lab.nameOf(member);
+
 beforeEach(() => {
-  [paths, isHalfFull, running] = [{ a: 'silent', b: 'responsive' }, false, 0];
+  [lab, budget] = [new GroupLab({ maxSendQueueBytes: MAX_BYTES }), new MemoryBudget(MAX_BYTES)];
+  [silent, responsive] = ['silent', 'responsive'].map(path => lab.add(ONCE, { path, host: path }));
   create();
 });
 
@@ -72,11 +75,11 @@ describe('a route', () => {
   });
 
   it.each([
-    [100, true, false],
-    [101, true, true],
-    [101, false, false],
+    [SHARE, true, false],
+    [SHARE + 1, true, true],
+    [SHARE + 1, false, false],
   ])('with %i bytes besides its blocked events, in a half-full queue (%s), is short: %s', (bytes, isFull, expected) => {
-    isHalfFull = isFull;
+    if (isFull) fillHalf();
     route.blocked.add(500);
     route.bytes = 500 + bytes;
     expect(route.isMemoryShort).toBe(expected);
@@ -86,24 +89,22 @@ describe('a route', () => {
     [false, 4_999, 5_000],
     [true, 29_999, 30_000],
   ])('that is short of memory (%s) sets the pace for %i ms without progress', (isShort, last, first) => {
-    isHalfFull = isShort;
-    route.bytes = 1_000;
+    if (isShort) fillHalf();
+    route.bytes = 2 * SHARE;
     expect([route.setsPace(last), route.setsPace(first)]).toEqual([true, false]);
   });
 
   it('names the member that it waits for', () => {
-    expect(route.describe()).toBe('queue group "g" at pod-a');
+    expect(route.describe()).toBe(`queue group "g" at ${nameOf(silent)}`);
     route.setsPace(0);
-    paths.b = 'silent';
-    expect([route.setsPace(0), route.describe()]).toEqual([false, 'queue group "g" at pod-b']);
+    responsive.setPath('silent');
+    expect([route.setsPace(0), route.describe()]).toEqual([false, `queue group "g" at ${nameOf(responsive)}`]);
   });
 
-  it.each([
-    ['a', false],
-    ['b', true],
-  ])('to the replica %s sets the pace only if that is responsive', (member, expected) => {
-    create({ member });
-    expect([route.setsPace(0), route.describe()]).toEqual([expected, `pod-${member}`]);
+  it('to a replica sets the pace only if that is responsive', () => {
+    const routes = [silent, responsive].map(({ id }) => (create({ member: id }), route));
+    expect(routes.map(each => each.setsPace(0))).toEqual([false, true]);
+    expect(routes.map(each => each.describe())).toEqual([silent, responsive].map(nameOf));
   });
 
   it.each([
@@ -111,7 +112,10 @@ describe('a route', () => {
     [2, 1, false],
     [2, 2, true],
   ])('with %i running handlers is blocked by %i waiting emits: %s', (count, callers, expected) => {
-    running = count;
+    lab.joinGroup();
+    const emitter = lab.addEmitter();
+    times(count, i => emitter.send('groupEvent', i + 1, encode(i + 1)));
+    for (const event of lab.held) event.begin();
     expect([route.isBlockedBy(callers), route.blocked.isBlockedBy(callers)]).toEqual([expected, expected]);
   });
 });
@@ -121,7 +125,11 @@ describe('the events that wait for their key', () => {
     const { blocked } = route;
     blocked.raisedLimit = 9;
     blocked.add(10);
-    expect([blocked.raisedLimit, blocked.setsPace(5_999), blocked.setsPace(6_000)]).toEqual([0, true, false]);
+    expect([blocked.raisedLimit, blocked.setsPace(lab.time + 4_999), blocked.setsPace(lab.time + 5_000)]).toEqual([
+      0,
+      true,
+      false,
+    ]);
     Object.assign(blocked, { raisedLimit: 9, progressAt: 0 });
     blocked.add(20);
     blocked.remove(10);
@@ -130,11 +138,11 @@ describe('the events that wait for their key', () => {
 
   it('are shared equally among the keys, by count, or by size while memory is short', () => {
     const { blocked } = route;
-    blocked.add(1_000);
+    blocked.add(2 * SHARE - 2);
     expect([511, 512].map(events => blocked.isShareFull(events, 500, 2))).toEqual([false, true]);
     expect(blocked.isBehind()).toBe(false);
-    isHalfFull = true;
-    expect([499, 500].map(bytes => blocked.isShareFull(1, bytes, 2))).toEqual([false, true]);
+    fillHalf();
+    expect([SHARE - 2, SHARE - 1].map(bytes => blocked.isShareFull(1, bytes, 2))).toEqual([false, true]);
     expect(blocked.isBehind()).toBe(true);
   });
 

@@ -1,7 +1,9 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Balancer } from '../../../../../lib/runtime/routing/load-balancing/load-balancer.js';
 import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { encodeNumber, encodeGroupMessage, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
-import { isPending, Lab, times } from '../../delivery/lab.js';
+import { isPending, times } from '../../node-lab.js';
+import { GroupLab } from '../group-lab.js';
 
 const WORKER = { names: null, groups: ['g a', 'g b'] };
 const RETRYING = { ...WORKER, handling: { attempts: [['g', 'a', false, 3]] } };
@@ -19,7 +21,7 @@ function finish(member, name = 'groupDone', body) {
 
 /** Event 1 has made the emitter register with both members. */
 function start(profile = WORKER, options) {
-  lab = new Lab(options);
+  lab = new GroupLab(options);
   [first, second] = times(2, () => lab.add(profile));
   lab.emit();
   register(first);
@@ -50,7 +52,7 @@ describe('an event', () => {
   it.each([
     ['is down', () => first.become('down')],
     ['is cut off', () => first.setPath('cut')],
-    ['loses its stream', () => [(first.path = 'lost'), first.discardStream()]],
+    ['loses its stream', () => [first.discardStream()]],
     ['is silent while the emitter closes', () => [first.setPath('silent'), lab.releaseEvents(), lab.pass(2_500)]],
   ])('moves only if it was not transmitted to a member that %s', (_, act) => {
     lab.emit();
@@ -79,7 +81,7 @@ describe('an event', () => {
   it('whose dead letter is stored waits 30 s for a member, but as long as earlier ones run', () => {
     lab.ownGroups.takesDeadLetters = () => true;
     lab.emit();
-    first.path = second.path = 'silent';
+    for (const each of [first, second]) each.setPath('silent');
     lab.emit();
     lab.pass(40_000);
     finish(first);
@@ -90,16 +92,16 @@ describe('an event', () => {
   });
 
   it.each(['a', 'b'])('of pattern %s does not overtake waiting ones', pattern => {
-    first.path = second.path = 'silent';
+    for (const each of [first, second]) each.setPath('silent');
     for (const each of 'aa') lab.emit(each);
-    first.path = 'responsive';
+    first.setPath('responsive');
     lab.emit(pattern);
     lab.pass(50);
     expect(got(first)).toEqual([2, 3, 4]);
   });
 
   it('leaves in order as soon as a path recovers', () => {
-    first.path = second.path = 'silent';
+    for (const each of [first, second]) each.setPath('silent');
     for (const each of 'abba') lab.emit(each);
     first.setPath('responsive');
     lab.pass(0);
@@ -109,9 +111,10 @@ describe('an event', () => {
   it.each([
     [false, [3]],
     [true, []],
-  ])('waits behind a pattern without a member only during the join: %s', (isJoining, sent) => {
+  ])('waits behind a pattern whose only member is in another zone only during the join: %s', (isJoining, sent) => {
     for (const each of [first, second]) each.announce({ names: null, groups: ['g b'] });
-    lab.isJoining = isJoining;
+    lab.addWorker(WORKER, { zone: 'us' });
+    if (isJoining) lab.ready();
     lab.emit('a');
     lab.emit('b');
     expect(got(first)).toEqual(sent);
@@ -140,7 +143,7 @@ describe('an event', () => {
     lab.emit();
     first.isCongested = true;
     lab.emit();
-    first.path = second.path = 'silent';
+    for (const each of [first, second]) each.setPath('silent');
     lab.emit();
     lab.delivery.stop();
     expect(losses()).toEqual([true, false, true, false].map(each => ['closed', each]));
@@ -228,12 +231,15 @@ describe('an emit', () => {
     const emits = times(count, () => groups.emit(groups.known.find('a'), new Topic('', 'a'), Buffer.alloc(bytes)));
     expect(emits.findIndex(Boolean)).toBe(count - 1);
     finish(first);
-    expect([await isPending(emits.at(-1)), lab.waits]).toEqual([false, [`"a" for queue group "g" at ${first.id}`]]);
+    expect([await isPending(emits.at(-1)), lab.waits]).toEqual([
+      false,
+      [`"a" for queue group "g" at ${lab.nameOf(first)}`],
+    ]);
   });
 
   it.each([
     ['has finished nothing for 5 s', () => lab.pass(5_000)],
-    ['is silent', () => (first.path = second.path = 'silent')],
+    ['is silent', () => [first, second].map(each => each.setPath('silent'))],
   ])('waits for a group that %s only if memory is short', async (_, act) => {
     for (const isShort of [false, true]) {
       start(WORKER, isShort ? { maxSendQueueBytes: 5e6 } : {});
@@ -269,7 +275,7 @@ describe('an emit', () => {
 
 describe('a registration', () => {
   beforeEach(() => {
-    first.discardStream();
+    lab.renewStream(first);
     first.send('groupRegistered');
     lab.emit();
   });
@@ -294,10 +300,10 @@ describe('a registration', () => {
   });
 
   it('goes once to up to 16 members of the same zone', () => {
-    lab = new Lab();
+    lab = new GroupLab();
     const members = times(20, i => lab.add(WORKER, { zone: i === 1 ? 'us' : 'eu' }));
     lab.emit();
-    members[0].discardStream();
+    lab.renewStream(members[0]);
     lab.pass(50);
     expect(members.map(({ inbox }) => inbox.length).join('')).toBe('20111111111111111000');
   });
@@ -311,24 +317,26 @@ describe('a registration', () => {
 });
 
 it('the balancer learns which events have failed', () => {
-  for (const answer of [['groupDone', FAILED], ['groupDropped']]) {
+  const record = vi.spyOn(Balancer.prototype, 'record');
+  onTestFinished(() => record.mockRestore());
+  for (const answer of [['groupDone'], ['groupDone', FAILED], ['groupDropped']]) {
     lab.emit();
     finish(first, ...answer);
   }
-  expect(lab.outcomes).toEqual(['replied', 'failed', 'failed']);
+  expect(record.mock.calls.map(([, outcome]) => outcome)).toEqual(['replied', 'failed', 'failed']);
 });
 
 it('an event does not wait behind the pattern of a silent member during the join', () => {
   second.announce({ names: null, groups: ['g b'] });
-  first.path = 'silent';
-  lab.isJoining = true;
+  first.setPath('silent');
+  lab.ready();
   lab.emit('a');
   lab.emit('b');
   expect(got(second)).toEqual([3]);
 });
 
 it('an emit waits for a responsive member that has not registered the emitter yet', async () => {
-  first.discardStream();
+  lab.renewStream(first);
   expect(await isPending(lab.emit('a', 2 ** 22))).toBe(true);
 });
 

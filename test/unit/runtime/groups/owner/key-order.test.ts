@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { GroupLab, ONCE, RETRYING, sequences, takeEvents, worker } from '../group-lab.js';
-import { times } from '../../delivery/lab.js';
+import { times } from '../../node-lab.js';
 
 let lab;
 beforeEach(() => (lab = new GroupLab()));

@@ -5,7 +5,7 @@ import { encodeFailure, encodeNumber, FAILED } from '../../../../../lib/runtime/
 import { NO_BYTES } from '../../../../../lib/runtime/messaging/messages.js';
 import { ORDERING_KEY_HEADER } from '../../../../../lib/runtime/messaging/ordering-key.js';
 import { GroupLab, ONCE, RETRYING, sequences, takeEvents, takeKinds, worker } from '../group-lab.js';
-import { isPending, times } from '../../delivery/lab.js';
+import { isPending, times } from '../../node-lab.js';
 
 const ROUTE = { routeId: 'route', group: 'g', pattern: 'a' };
 let lab, member, sequence;
@@ -91,7 +91,7 @@ describe('the events that wait for their key', () => {
     ]);
     finish();
     expect(await isPending(waits[3])).toBe(false);
-    expect(lab.waits).toEqual([`"a" for queue group "g" at ${member.id}`]);
+    expect(lab.waits).toEqual([`"a" for queue group "g" at ${lab.nameOf(member)}`]);
   });
 
   it('share the window equally', () => {
@@ -109,7 +109,7 @@ describe('the events that wait for their key', () => {
 
   it.each([
     ['has failed', false, () => finish(member, FAILED)],
-    ['has a silent member', false, () => (member.path = 'silent')],
+    ['has a silent member', false, () => member.setPath('silent')],
     ['has not moved for 5 s', false, () => lab.pass(2_000)],
     ['has just moved', true, () => [finish(), lab.pass(2_000)]],
   ])('when it %s, slow emits: %s', (_, waits, act) => {
@@ -124,15 +124,15 @@ describe('the events that wait for their key', () => {
     start(RETRYING, { maxSendQueueBytes: 100_000 });
     void emit('k');
     finish(member, FAILED);
-    member.path = 'silent';
+    member.setPath('silent');
     expect([emit('k', 60_000), emit('other'), emit('other')].map(Boolean)).toEqual([true, false, false]);
   });
 
   it('run in the order of their emits if an earlier one is admitted late', () => {
     const sendLate = late => lab.owner.sendLate(ROUTE, { sequence: late, payload: payloadOf('k') }, false, lab.time);
-    member.path = 'silent';
+    member.setPath('silent');
     for (const late of [3, 5, 1, 4, 2]) sendLate(late);
-    member.path = 'responsive';
+    member.setPath('responsive');
     lab.pass(50);
     sendLate(0);
     expect([runAll(), lab.delivery.pending]).toEqual([[1, 0, 2, 3, 4, 5], 0]);
@@ -231,7 +231,6 @@ describe('an event', () => {
     const other = lab.addWorker(RETRYING);
     times(2, () => void emit());
     markWaiting(member, takeEvents(member));
-    member.path = 'lost';
     member.discardStream();
     lab.pass(250);
     expect(other.inbox.map(each => [each.sequence, each.attempt])).toEqual([
@@ -264,8 +263,8 @@ describe('an event', () => {
     expect(tracker.settle.mock.calls).toMatchObject([[{ reason: 'memberLost', mayHaveRun: true, member: member.id }]]);
   });
 
-  it('for one replica that stays silent is reported as lost with it', () => {
-    member.path = 'silent';
+  it('for one replica that stays cut off is reported as lost with it', () => {
+    member.setPath('cut');
     lab.emitToGroup({ group: '', member: member.id, timeoutMs: 100 });
     lab.pass(100);
     expect(lab.losses).toMatchObject([
@@ -278,7 +277,7 @@ describe('an event', () => {
     const pauses = times(7, () => {
       lab.answer(member, takeEvents(member), 'groupRefused');
       const from = lab.time;
-      while (member.inbox.length === 0) lab.pass(50);
+      while (member.inbox.length === 0 && lab.time < from + 5_000) lab.pass(50);
       return lab.time - from;
     });
     // The lab's jitter is in the middle of the range, which the limit cuts short.
@@ -330,10 +329,10 @@ it('idle routes are forgotten once there are 256, and busy ones are kept', () =>
 });
 
 function fillBacklog(at, count) {
-  for (const each of lab.members.values()) each.path = each === at ? 'responsive' : 'silent';
+  for (const each of lab.members.values()) each.setPath(each === at ? 'responsive' : 'silent');
   times(count, () => void emit());
   markWaiting(at, takeEvents(at));
-  for (const each of lab.members.values()) each.path = 'responsive';
+  for (const each of lab.members.values()) each.setPath('responsive');
 }
 
 const recalls = at => at.take('groupRecall').length;
@@ -349,7 +348,7 @@ describe('waiting events', () => {
       const other = lab.addWorker();
       fillBacklog(member, first);
       fillBacklog(other, second);
-      other.path = path;
+      other.setPath(path);
       lab.addWorker();
       lab.pass(250);
       expect([member, other].map(recalls)).toEqual(expected);
@@ -381,10 +380,10 @@ describe('waiting events', () => {
 
   it('move to a failing member once it has recovered', () => {
     fillBacklog(member, 8);
-    const idle = lab.addWorker(ONCE, { successRate: 0 });
+    lab.recordFailures(lab.addWorker(), 8);
     lab.pass(1_000);
-    idle.successRate = 1;
-    lab.pass(250);
+    expect(recalls(member)).toBe(0);
+    lab.pass(2_000);
     expect(recalls(member)).toBe(4);
   });
 });

@@ -1,8 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { AVOIDED_FAILURES } from '../../../../../lib/runtime/routing/load-balancing/load-balancer.js';
 import { encodeNumber, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { GroupLab, ONCE, RETRYING, sequences, takeEvents, worker } from '../group-lab.js';
-import { times } from '../../delivery/lab.js';
+import { times } from '../../node-lab.js';
 
 const LINE = 7;
 let lab, busy;
@@ -41,20 +40,20 @@ describe('waiting events', () => {
     lab.addWorker();
     lab.pass(240);
     const batches = times(4, () => {
-      while (busy.inbox.length === 0) lab.pass(1);
+      for (let ms = 0; ms < 1_000 && busy.inbox.length === 0; ms++) lab.pass(1);
       return returnRecalled();
     });
     expect(batches).toEqual([4, 8, 14, 7]);
   });
 
   it.each([
-    ['do not move to a silent member', 0, ONCE, { path: 'silent' }],
-    ['do not move to a suspected member', 0, ONCE, { isSuspect: true }],
-    ['do not move to a member that fails often', 0, ONCE, { successRate: 0.99 - AVOIDED_FAILURES }],
-    ['move to a member that fails less often', 4, ONCE, { successRate: 1.01 - AVOIDED_FAILURES }],
-  ])('%s', (_, count, profile, fields) => {
+    ['do not move to a silent member', 0, member => member.setPath('silent')],
+    ['do not move to a suspected member', 0, member => member.become('suspect')],
+    ['do not move to a member that fails often', 0, member => lab.recordFailures(member, 5)],
+    ['move to a member that fails less often', 4, member => lab.recordFailures(member, 3)],
+  ])('%s', (_, count, act) => {
     fill(20);
-    Object.assign(lab.addWorker(profile), fields);
+    act(lab.addWorker());
     lab.pass(250);
     expect(returnRecalled()).toBe(count);
   });
@@ -102,8 +101,7 @@ describe('waiting events', () => {
     const other = lab.addWorker();
     lab.pass(1_000);
     expect(returnRecalled()).toBe(0);
-    lab.router.chooseByKey = () => ({ member: other });
-    lab.owner.wake();
+    busy.announce({ names: null });
     lab.pass(250);
     returnRecalled();
     expect(sequences(takeEvents(other))).toEqual([1]);
@@ -136,7 +134,7 @@ describe('a crash', () => {
     fill(2, profile);
     const attempts = times(6, () => {
       const next = lab.addWorker(profile);
-      next.path = 'silent';
+      next.setPath('silent');
       busy.become('down');
       lab.pass(1);
       next.setPath('responsive');

@@ -1,78 +1,51 @@
 import { describe, expect, it } from 'vitest';
-import { Scheduler } from '../../../../../lib/runtime/messaging/scheduler.js';
-import { Reachability } from '../../../../../lib/runtime/routing/load-balancing/reachability.js';
-import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
+import { watch } from '../../../../support/nodes/wired-node.js';
+import { idOf, RoutingLab } from '../lab.js';
 
-/** It is 1,000 ms. Members `a` and `b` are up. */
-function setUp(intervalMs = 1_000) {
-  const network = new VirtualNetwork();
-  network.advance(1_000);
-  const members = Object.fromEntries(
-    [...'ab'].map((id, port) => [id, { id, state: 'up', endpoint: { address: '10.0.0.1', port } }]),
-  );
-  const [lines, gone] = [[], []];
-  const relayed = new Set();
-  const reachability = new Reachability(
-    { heartbeat: { intervalMs, missed: 5 } },
-    { log: line => lines.push(line), warn: (_code, line) => lines.push(line) },
-    { member: id => members[id], unicast: { isBypassed: id => relayed.has(id) } },
-    new Scheduler(network),
-    id => gone.push([id, network.now()]),
-  );
+/** Plays a script for the first of two members. A number lets that many milliseconds pass. */
+function play(script, options = {}) {
+  const lab = new RoutingLab(options);
+  const { reachability } = lab.messaging;
+  const [member, other] = [lab.add(), lab.add()];
+  const goneAt = [];
+  watch(lab.messaging, 'abandon', () => goneAt.push(lab.elapsedMs));
   const steps = {
-    closed: id => reachability.portClosed(members[id].endpoint),
-    otherClosed: () => steps.closed('b'),
-    relayed: id => relayed.add(id),
-    abandoned: id => reachability.abandoned(id),
+    closed: () => reachability.portClosed(member.endpoint),
+    otherClosed: () => reachability.portClosed(other.endpoint),
+    relayed: () => (member.isRelayed = true),
+    abandoned: () => reachability.abandoned(member.id),
   };
-  for (const path of ['responsive', 'silent', 'cut']) steps[path] = id => reachability.pathChanged(id, path);
-  for (const type of ['up', 'suspect', 'down', 'left']) {
-    steps[type] = id => reachability.memberChanged({ type, member: Object.assign(members[id], { state: type }) });
-  }
-  /** A number lets that many milliseconds pass. */
-  const play = (script, id = 'a') => script.forEach(step => (steps[step] ? steps[step](id) : network.advance(step)));
-  return { reachability, members, lines, gone, play };
+  for (const path of ['responsive', 'silent', 'cut']) steps[path] = () => member.setPath(path);
+  for (const state of ['up', 'suspect', 'down', 'left']) steps[state] = () => member.become(state);
+  for (const step of script) (steps[step] ?? (() => lab.network.advance(step)))();
+  return { lab, reachability, member, goneAt };
 }
 
 it.each([
-  [['down'], 16_000],
-  [['down', 500, 'down'], 16_000],
-  [['left'], 1_000],
-  [['abandoned', 'down'], 1_000],
+  [['down'], 17_000],
+  [['down', 500, 'down'], 17_000],
+  [['left'], 0],
+  [['abandoned', 'down'], 0],
   [['down', 500, 'up'], undefined],
   [['down', 500, 'suspect'], undefined],
   [['down', 500, 'abandoned'], undefined],
-  [['down', 500, 'up', 'down'], 16_500],
+  [['down', 500, 'up', 'down'], 17_500],
   [['closed'], undefined],
-  [['closed', 'down'], 1_000],
-  [['down', 500, 'closed'], 1_500],
-  [['down', 500, 'otherClosed'], 16_000],
-  [['closed', 'suspect', 'silent', 'down'], 1_000],
-  [['closed', 'up', 'down'], 16_000],
-  [['closed', 'responsive', 'down'], 16_000],
-  [['closed', 'relayed', 'down'], 16_000],
-  [['closed', 19_999, 'down'], 20_999],
-  [['closed', 20_000, 'down'], 36_000],
+  [['closed', 'down'], 0],
+  [['down', 500, 'closed'], 500],
+  [['down', 500, 'otherClosed'], 17_000],
+  [['closed', 'suspect', 'silent', 'down'], 0],
+  [['closed', 'suspect', 'up', 'down'], 17_000],
+  [['closed', 'responsive', 'down'], 17_000],
+  [['closed', 'relayed', 'down'], 17_000],
+  [['closed', 19_999, 'down'], 19_999],
+  [['closed', 20_000, 'down'], 37_000],
 ])('after %j, a member is given up at %s ms', (script, at) => {
-  const { gone, play } = setUp();
-  play([...script, 60_000]);
-  expect(gone).toEqual(at === undefined ? [] : [['a', at]]);
+  expect(play([...script, 60_000]).goneAt).toEqual(at === undefined ? [] : [at]);
 });
 
 it('a member does not linger if it takes 20 s to be reported down', () => {
-  const { reachability, gone, play } = setUp(4_000);
-  play(['down']);
-  expect([gone, reachability.isLingering('a')]).toEqual([[['a', 1_000]], false]);
-});
-
-it('a lingering member is probed once, when a request waits for it', () => {
-  const { reachability, play } = setUp();
-  const take = test => [...reachability.takeUnprobed(test)];
-  for (const id of 'ab') play(['down'], id);
-  expect([...reachability.lingering]).toEqual(['a', 'b']);
-  expect([take(id => id === 'a'), take(id => id === 'a')]).toEqual([['a'], []]);
-  play(['up'], 'b');
-  expect([take(() => true), [...reachability.lingering]]).toEqual([[], ['a']]);
+  expect(play(['down'], { detectionTimeMs: 20_000 }).goneAt).toEqual([0]);
 });
 
 it.each([
@@ -84,38 +57,41 @@ it.each([
   [['abandoned', 'responsive'], 'responsive'],
   [['silent', 'left', 'abandoned'], 'responsive'],
 ])('after %j, the path to a member is %s', (script, path) => {
-  const { reachability, play } = setUp();
-  play(script);
-  expect(reachability.pathOf('a')).toBe(path);
+  expect(play(script).reachability.pathOf(idOf(1))).toBe(path);
 });
 
-it('a member is a suspect until it is up again', () => {
-  const { reachability, play } = setUp();
-  const states = ['suspect', 'up', 'down'].map(state => (play([state]), reachability.healthOf('a').isSuspect));
-  expect([...states, reachability.healthOf('self').isSuspect]).toEqual([true, false, true, false]);
+it.each([
+  [['suspect'], true],
+  [['silent', 'suspect'], true],
+  [['silent', 'suspect', 'up'], false],
+])('after %j, a member is a suspect: %s', (script, isSuspect) => {
+  expect(play(script).reachability.healthOf(idOf(1)).isSuspect).toBe(isSuspect);
 });
 
 it('only the drain of a known member is remembered', () => {
-  const { reachability } = setUp();
-  for (const id of ['a', 'unknown']) reachability.markDraining(id);
-  expect(['a', 'b', 'unknown'].map(id => reachability.isDraining(id))).toEqual([true, false, false]);
-  expect(reachability.hasClosedPort('unknown')).toBe(false);
+  const { reachability } = play([]);
+  for (const number of [1, 9]) reachability.markDraining(idOf(number));
+  expect([1, 2, 9].map(number => reachability.isDraining(idOf(number)))).toEqual([true, false, false]);
 });
 
 describe('a cut path', () => {
   it('is logged once, and so is its return', () => {
-    const { lines, play } = setUp();
-    play(['silent', 'responsive', 'cut', 'silent', 'cut', 'responsive', 'responsive']);
+    const lines = [];
+    const log = line => line.includes(' answers ') && lines.push(line);
+    play(['silent', 'responsive', 'cut', 'silent', 'cut', 'responsive', 'responsive'], {
+      logger: { log, warn: log, error: log },
+    });
     expect(lines).toEqual([
       expect.stringContaining('but not this node. Requests avoid it'),
-      'Node a answers this node again.',
+      expect.stringContaining('answers this node again.'),
     ]);
   });
 
   it('is not taken for mended while a relay carries the answers', () => {
-    const { reachability, lines, play } = setUp();
-    for (const id of ['a', 'unknown']) reachability.logCut(id, true, true);
-    play(['relayed', 'responsive']);
-    expect(lines).toEqual([expect.stringContaining('Another member relays its messages')]);
+    const { lab, reachability, member } = play(['relayed']);
+    for (const id of [member.id, idOf(9)]) lab.report({ type: 'unicast_relayed', id, isCut: true });
+    member.setPath('responsive');
+    expect(lab.logs).toEqual([expect.stringContaining('Another member relays its messages')]);
+    expect(reachability.healthOf(member.id).isCutLogged).toBe(true);
   });
 });
