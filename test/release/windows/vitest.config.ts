@@ -10,6 +10,7 @@ const FOLDERS = [
   'unit/dashboard',
   'smoke/diagnostics',
   'smoke/sockets',
+  'integration/diagnostics',
   'integration/sockets',
   'integration/network',
 ];

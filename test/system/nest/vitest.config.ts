@@ -2,11 +2,14 @@ import { COMPILED_LIBRARY, configOf } from '../../vitest.config.js';
 
 /** Together, these use every file of lib/nest/internals. */
 const TESTS = [
-  'test/unit/cache/{cache.decorators,handlers}.test.ts',
+  'test/unit/cache/{cache.decorators,handlers,options-dependencies}.test.ts',
   'test/unit/nest/module/{gwyh.module,hook-order,missed-hooks,shutdown,startup}.test.ts',
   'test/unit/nest/options/standalone.test.ts',
+  'test/unit/nest/overrides.test.ts',
+  'test/unit/nest/setup/setup-check.test.ts',
   'test/unit/nest/server/{gwyh.server,handler-selection,warnings}.test.ts',
   'test/unit/nest/server/{errors,requests}/*.test.ts',
+  'test/integration/e2e/only-emits.test.ts',
   'test/system/conformance/{bootstrap,pipeline}.test.ts',
 ];
 

@@ -8,12 +8,12 @@ import {
   type Type,
   UseGuards,
 } from '@nestjs/common';
-import { APP_GUARD, NestFactory } from '@nestjs/core';
-import { EventPattern, type MicroserviceOptions, Payload } from '@nestjs/microservices';
+import { APP_GUARD } from '@nestjs/core';
+import { EventPattern, Payload } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { decodeEvent, encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
+import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { gwyh } from '../../../../lib/nest/module/gwyh.bootstrap.js';
 import { GwyhClientProxy } from '../../../../lib/nest/client/gwyh.client.js';
 import { GwyhHealthIndicator } from '../../../../lib/nest/module/gwyh.health.js';
@@ -25,6 +25,7 @@ import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
 import { Peer } from '../peer.js';
 import { near, startNode } from '../loopback.js';
 import { MemoryLogger } from '../memory-logger.js';
+import { bootstraps, quiet } from './bootstraps.js';
 
 const calls: string[] = [];
 beforeEach(() => void calls.splice(0));
@@ -64,79 +65,6 @@ function probeApplication(node: GwyhNode, options: GwyhModuleOptions = {}): Type
   return ProbeModule;
 }
 
-interface Running {
-  get<T>(type: Type<T>): T;
-  close(): Promise<void>;
-}
-
-const quiet = { logger: false } as const;
-
-const bootstraps: [name: string, start: (module: Type) => Promise<Running>][] = [
-  ['an application', async module => (await NestFactory.create(module, quiet)).init()],
-  ['an application context', module => NestFactory.createApplicationContext(module, quiet)],
-  [
-    'a microservice',
-    async module => {
-      const app = await NestFactory.createMicroservice(module, { ...gwyh, ...quiet });
-      await app.listen();
-      return app;
-    },
-  ],
-  [
-    'a hybrid application started before init()',
-    async module => {
-      const app = await NestFactory.create(module, quiet);
-      app.connectMicroservice<MicroserviceOptions>({ strategy: app.get(GwyhServer) }, { inheritAppConfig: true });
-      await app.startAllMicroservices();
-      return app.init();
-    },
-  ],
-  [
-    'a hybrid application started after init()',
-    async module => {
-      const app = await NestFactory.create(module, quiet);
-      app.connectMicroservice(gwyh);
-      await app.init();
-      await app.startAllMicroservices();
-      return app;
-    },
-  ],
-  [
-    'a hybrid application connected after init()',
-    async module => {
-      const app = await (await NestFactory.create(module, quiet)).init();
-      app.connectMicroservice(gwyh);
-      await app.startAllMicroservices();
-      return app;
-    },
-  ],
-  [
-    'a hybrid application in one line',
-    async module => {
-      const app = await NestFactory.create(module, quiet);
-      await app.connectMicroservice(gwyh).listen();
-      return app.init();
-    },
-  ],
-  ['a testing module', async module => (await Test.createTestingModule({ imports: [module] }).compile()).init()],
-  [
-    'an application of a testing module',
-    async module => {
-      const moduleRef = await Test.createTestingModule({ imports: [module] }).compile();
-      return moduleRef.createNestApplication(quiet).init();
-    },
-  ],
-  [
-    'a microservice of a testing module',
-    async module => {
-      const moduleRef = await Test.createTestingModule({ imports: [module] }).compile();
-      const app = moduleRef.createNestMicroservice({ ...gwyh, ...quiet });
-      await app.listen();
-      return app;
-    },
-  ],
-];
-
 describe.each(bootstraps)('in %s', (_, start) => {
   it('each handler runs once per event, behind its guard, and the node leaves once', async () => {
     const node = await startNode();
@@ -166,26 +94,6 @@ async function compile(metadata = {}, options: GwyhModuleOptions = {}, override 
   const builder = Test.createTestingModule({ imports: [GwyhModule.forRoot(options)], ...handlers, ...metadata });
   const moduleRef = await override(builder.overrideProvider(GwyhNode).useValue(node)).compile();
   return { peer, node, moduleRef };
-}
-
-describe('an application that only emits', () => {
-  it.each(bootstraps)('joins the cluster as %s', async (_, start) => {
-    const node = await startNode();
-    const received: unknown[] = [];
-    node.onBroadcast(payload => received.push(decodeEvent(payload)));
-
-    const app = await start(emitterModule(GwyhModule.forRoot(near(node))));
-    onTestFinished(() => app.close());
-    await app.get(GwyhNode).ready();
-    await lastValueFrom(app.get(GwyhClientProxy).emit('hello', { from: 'app' }));
-    await vi.waitFor(() => expect(received).toEqual([{ pattern: 'hello', data: { from: 'app' } }]));
-  });
-});
-
-function emitterModule(imported: DynamicModule): Type {
-  @Module({ imports: [imported] })
-  class EmitterModule {}
-  return EmitterModule;
 }
 
 const mockClient = builder => builder.overrideProvider(GwyhClientProxy).useValue({ emit: () => undefined });

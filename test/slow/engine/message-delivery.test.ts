@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Segmentation } from '../../../../../lib/engine/broadcast/message/segmentation.js';
-import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
-import { SegmentCache } from '../../../../../lib/engine/broadcast/stream/segment-cache.js';
-import type { BroadcastEvent } from '../../../../../lib/engine/context/engine-event.js';
-import type { Peer } from '../../../../../lib/engine/peers/peer.js';
-import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
-import { MessagePackReader } from '../../../../../lib/engine/wire/message-pack-reader.js';
+import { Segmentation } from '../../../lib/engine/broadcast/message/segmentation.js';
+import { OriginStream } from '../../../lib/engine/broadcast/stream/origin-stream.js';
+import { SegmentCache } from '../../../lib/engine/broadcast/stream/segment-cache.js';
+import type { BroadcastEvent } from '../../../lib/engine/context/engine-event.js';
+import type { Peer } from '../../../lib/engine/peers/peer.js';
+import { ForwardingMode, Frame } from '../../../lib/engine/wire/frame.js';
+import { MessagePackReader } from '../../../lib/engine/wire/message-pack-reader.js';
 import { decode } from '@msgpack/msgpack';
-import { EngineLab, framesTo } from '../../../../support/engine/engine-lab.js';
-import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
+import { EngineLab, framesTo } from '../../support/engine/engine-lab.js';
+import { BOOT, BroadcastLab, ORIGIN } from '../../unit/engine/broadcast/broadcast-lab.js';
 
 /** Reads a datagram as the engine does. */
 function read({ dissemination }: BroadcastLab, from: Peer, datagram: Uint8Array, now: number): void {

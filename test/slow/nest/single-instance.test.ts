@@ -1,11 +1,11 @@
 import { NestFactory } from '@nestjs/core';
 import { expect, it } from 'vitest';
-import { GwyhCache, GwyhCacheModule } from '../../../../lib/cache/index.js';
-import { GwyhClientProxy, GwyhModule } from '../../../../lib/index.js';
-import { VirtualNetwork } from '../../../../lib/testing/index.js';
-import { KEYS } from '../../../support/nodes/node-cluster.js';
-import { moduleOf } from '../applications.js';
-import { MemoryLogger } from '../memory-logger.js';
+import { GwyhCache, GwyhCacheModule } from '../../../lib/cache/index.js';
+import { GwyhClientProxy, GwyhModule } from '../../../lib/index.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { KEYS } from '../../support/nodes/node-cluster.js';
+import { moduleOf } from '../../unit/nest/applications.js';
+import { MemoryLogger } from '../../unit/nest/memory-logger.js';
 
 const invalidate = app => app.get(GwyhCache).invalidate('price');
 const invalidateRows = (app, count) => Promise.all(Array.from({ length: count }, () => invalidate(app)));

@@ -3,10 +3,10 @@ import { NestFactory } from '@nestjs/core';
 import { EventPattern } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhRecord, GwyhServer } from '../../../../../lib/index.js';
-import { encodeEvent } from '../../../../../lib/nest/codec/event-codec.js';
-import { handler, HAS_HOOKS, moduleOf, startCluster } from '../../applications.js';
-import { MemoryLogger } from '../../memory-logger.js';
+import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhRecord, GwyhServer } from '../../../lib/index.js';
+import { encodeEvent } from '../../../lib/nest/codec/event-codec.js';
+import { handler, HAS_HOOKS, moduleOf, startCluster } from '../../unit/nest/applications.js';
+import { MemoryLogger } from '../../unit/nest/memory-logger.js';
 
 /** Application 0 only emits. Each of the others has the handlers `[name, pattern, extras, function?]`. */
 async function start(size, handlers, { providers = [], ...options } = {}) {

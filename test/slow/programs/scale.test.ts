@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { GwyhClientProxy, GwyhServer } from '../../../../lib/index.js';
-import { startAudience } from '../scale/confirm.js';
-import { LargeCluster } from '../scale/large-cluster.js';
-import { judge } from '../scale/scale.js';
+import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
+import { startAudience } from '../../programs/bench/scale/confirm.js';
+import { LargeCluster } from '../../programs/bench/scale/large-cluster.js';
+import { judge } from '../../programs/bench/scale/scale.js';
 
 const SIZE = 2_000;
 

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { FRAGMENT_BYTES, MessageParser } from '../../../../lib/engine/unicast/message-framing.js';
-import { MessageQueue } from '../../../../lib/engine/unicast/message-queue.js';
-import { SendStream } from '../../../../lib/engine/unicast/send-stream.js';
+import { FRAGMENT_BYTES, MessageParser } from '../../../lib/engine/unicast/message-framing.js';
+import { MessageQueue } from '../../../lib/engine/unicast/message-queue.js';
+import { SendStream } from '../../../lib/engine/unicast/send-stream.js';
 
 const MAX_BODY = 140_000;
 const SIZES = [0, 1, 100, FRAGMENT_BYTES, FRAGMENT_BYTES + 1, 2 * FRAGMENT_BYTES, 131_072, 131_073, MAX_BODY + 1];

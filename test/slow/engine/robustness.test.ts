@@ -1,10 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { randomUint32, type RandomFill } from '../../../../lib/engine/base/random.js';
-import { Lab, LabNode, START } from './handshake/handshake-lab.js';
-import { finish, takeGoTeam, takeHello, takeOhai, takeOkBoss, unwrap, wrap } from './handshake/insider.js';
-import { seededRandom } from '../../../support/engine/seeded-random.js';
-import { snapshot } from './snapshot.js';
-import { checkHandshakes, countDials } from '../../../support/engine/invariants.js';
+import { randomUint32, type RandomFill } from '../../../lib/engine/base/random.js';
+import { Lab, LabNode, START } from '../../unit/engine/crypto/handshake/handshake-lab.js';
+import {
+  finish,
+  takeGoTeam,
+  takeHello,
+  takeOhai,
+  takeOkBoss,
+  unwrap,
+  wrap,
+} from '../../unit/engine/crypto/handshake/insider.js';
+import { seededRandom } from '../../support/engine/seeded-random.js';
+import { snapshot } from '../../unit/engine/crypto/snapshot.js';
+import { checkHandshakes, countDials } from '../../support/engine/invariants.js';
 
 /** A node with live sessions, dials in both steps, and issued cookies. */
 function busyNode() {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
-import { createAppCluster, on, startApp } from '../../simulation/delivery/applications.js';
+import { createAppCluster, on, startApp } from '../delivery/applications.js';
 import { createComputingCluster, upTo } from '../../support/nodes/computing-cluster.js';
 
 it("a burst for the sender's own service waits with the sender while its handlers are short of memory", async () => {
