@@ -62,11 +62,12 @@ describe('a notification', () => {
   });
 
   it('is not repeated for a delay, or if another is pending', () => {
+    raise({ reason: 'lost' });
     holdEvent();
     raise({ reason: 'delayed' });
     lab.turn();
     notifier.raise();
-    expect(heard).toHaveLength(1);
+    expect(heard).toHaveLength(2);
     holdEvent();
     raise({ reason: 'lost', count: 5 });
     notifier.add({ reason: 'lost', count: 1 });
@@ -117,16 +118,4 @@ describe('the log', () => {
     notifier.reportPending();
     expect(lines.slice(2).map(line => line.split(':')[0])).toEqual(['Missed up to 2 events', 'Missed up to 7 events']);
   });
-});
-
-it('a channel is open while it has a listener, and no list keeps one after clear()', () => {
-  const remove = listeners.channel('chat').add(() => {});
-  expect(['chat', 'cache'].map(listeners.isChannelOpen)).toEqual([true, false]);
-  remove();
-  expect(listeners.isChannelOpen('chat')).toBe(false);
-  const lists = [listeners.leave, listeners.silentDeparture, listeners.end, listeners.channel('chat')];
-  for (const list of lists) list.add(() => heard.push('called'));
-  listeners.clear();
-  for (const list of lists) list.emit();
-  expect(heard).toEqual([]);
 });

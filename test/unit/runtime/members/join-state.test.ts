@@ -50,13 +50,12 @@ it('each change of the stage is reported once', () => {
 });
 
 it.each([
-  { isDown: true, live: 0, expectsPeers: false, isOnly: false },
-  { isDown: true, live: 1, expectsPeers: false, isOnly: true },
-  { isDown: false, live: 0, expectsPeers: false, isOnly: true },
-  { isDown: false, live: 0, expectsPeers: true, isOnly: false },
-])('a node is not the only instance if it expects peers or has lost its last: %j', row => {
-  state.noteMemberChange(row.isDown, row.live);
-  expect(state.isOnlyInstance({ expectsPeers: () => row.expectsPeers })).toBe(row.isOnly);
+  [true, 0, true],
+  [true, 1, false],
+  [false, 0, false],
+])('after a member has gone down (%s) beside %i others, all are lost: %s', (isDown, live, areLost) => {
+  state.noteMemberChange(isDown, live);
+  expect(state.hasLostAllMembers).toBe(areLost);
 });
 
 describe('an expected join', () => {

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { channelIdOf, channelNameOf, channelOf } from '../../../../lib/runtime/messaging/channels/channel.js';
 import { bytes, NodeCluster } from '../../../support/nodes/node-cluster.js';
 
@@ -60,6 +60,20 @@ it.each([
   }
   expect([heard, receiver.statistics().patterns]).toEqual([[1, 2, 2], []]);
   expect(receiver.parts.handlers.interest.of(channelIdOf(name))).toBeUndefined();
+});
+
+it('a channel is told of its losses, and only its first listener ends the wait for earlier messages', async () => {
+  const [node, told, id] = [create(), vi.fn<() => void>(), channelIdOf('a')];
+  const { missed, preambles } = node.parts;
+  const channel = node.channel('a', { onMissed: told, sendAhead: true });
+  const stopExpecting = vi.spyOn(preambles.channelOf(id), 'stopExpectingEarlier');
+  preambles.beforeMessage = vi.fn<() => void>();
+  for (let i = 0; i < 2; i++) channel.onBroadcast(() => i);
+  expect(stopExpecting).toHaveBeenCalledOnce();
+  missed.add({ reason: 'lost' }, id);
+  missed.raise();
+  await channel.broadcast(bytes());
+  for (const once of [told, preambles.beforeMessage]) expect(once).toHaveBeenCalledOnce();
 });
 
 it('only a single reserved zone is a channel', () => {

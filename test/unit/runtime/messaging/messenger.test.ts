@@ -29,26 +29,25 @@ it.each([
 ])('a message of the kind %s is sent with its own fields (%#)', (name, fields, eagerBytes) => {
   const [send, drain] = [vi.spyOn(lab.engine, 'send'), vi.spyOn(lab.pump, 'drainAfterSend')];
   const message = { lane: 4, kind: Kind[name], id: 4, body: new Uint8Array(3) };
+  const sendEvents = vi.spyOn(lab.delivery, 'sendBeforeRequest');
   lab.sendAhead();
   messenger.send(member.id, message.kind, 4, message.body);
   const plain = { isStable: false, ackDelay: 'normal', isPrelude: false, isRestricted: false };
   expect(send.mock.calls).toEqual([[lab.time, member.id, { ...message, ...plain, ...fields }]]);
-  expect(drain.mock.calls).toEqual([[eagerBytes]]);
+  expect([drain.mock.calls, sendEvents.mock.calls.length]).toEqual([[[eagerBytes]], Number(name === 'request')]);
 });
 
-it.each([
-  ['a probe', () => messenger.probe(member.id)],
-  ['a discarded stream', () => messenger.abandon(member.id)],
-  ['an unawaited message', () => messenger.sendUnawaited(member.id, Kind.cancel, 1, 2)],
-])('%s causes a drain', (_, act) => {
+it.each(['probe', 'abandon'])('%s() reaches the engine, and causes a drain', method => {
+  const command = vi.spyOn(lab.engine, method);
   lab.drains = 0;
-  act();
-  expect(lab.drains).toBe(1);
+  messenger[method](member.id);
+  expect([command.mock.calls, lab.drains]).toEqual([[[lab.time, member.id]], 1]);
 });
 
-it('the ack of an unawaited message is deferred', () => {
+it('an unawaited message causes a drain, and its ack is deferred', () => {
+  lab.drains = 0;
   messenger.sendUnawaited(member.id, Kind.cancel, 1, 2);
-  expect(member.inbox).toMatchObject([{ lane: 2, ackDelay: 'deferred' }]);
+  expect([member.inbox, lab.drains]).toMatchObject([[{ lane: 2, ackDelay: 'deferred' }], 1]);
 });
 
 it('a member gets the preambles again after its stream was discarded', () => {
@@ -84,6 +83,7 @@ describe('messages to this node', () => {
     for (const kind of [Kind.reply, Kind.reply, Kind.cancel]) messenger.send(self, kind, 1, body);
     body.fill(0);
     expect([figures(), calls]).toEqual([[390, 390, 260], []]);
+    expect([messenger.queuedFor(member.id), messenger.queuedInLane(member.id, 1)]).toEqual([1, 0]);
     await setImmediate();
     expect(figures()).toEqual([0, 0, 0]);
     expect(calls).toEqual(['1:12', '1:12', '1:12', 'resume']);

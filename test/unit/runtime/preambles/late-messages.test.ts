@@ -234,6 +234,19 @@ it("gossip before the join opens a gap, unless it is a tool's", () => {
   expect(take()).toEqual(['opened 1', 'opened 1', 'expired 1', 'opened 1', 'expired 1']);
 });
 
+it('the gap before the join expires after 30 s, unless its listener has settled all', () => {
+  const { take, tracking } = trackGaps();
+  gossip(false);
+  clock.advance(10_000);
+  tracking.settleAll();
+  gossip(false);
+  take();
+  clock.advance(29_999);
+  expect(take()).toEqual([]);
+  clock.advance(1);
+  expect(take()).toEqual(['expired 1']);
+});
+
 it('a channel that tracks gaps expects the messages from before a visit of a tool', () => {
   const { take } = trackGaps();
   joinState.readinessChanged(true);

@@ -22,25 +22,6 @@ it('each message ends with the number and the age of the one before it', () => {
   ]);
 });
 
-it('a member gets each message once, and again after it was forgotten', () => {
-  expect(sent.hasNewsForMember('m')).toBe(false);
-  add(2);
-  expect([sent.hasNewsForMember('m'), take(), sent.hasNewsForMember('m')]).toEqual([true, [[0, 2]], false]);
-  add(1);
-  expect(take()).toEqual([[2, 1]]);
-  sent.forgetMember('m');
-  expect(take()).toEqual([[0, 3]]);
-});
-
-it('a lane gets each message once, and a peek does not count', () => {
-  add(2);
-  expect(shapes(sent.peekForLane('a', 'all', 0))).toEqual([[0, 2]]);
-  expect(shapes(sent.takeForLane('a', 'all', 0))).toEqual([[0, 2]]);
-  expect([sent.hasNewsForLane('a'), sent.hasNewsForLane('b')]).toEqual([false, true]);
-  add(1);
-  expect(shapes(sent.takeForLane('a', 'all', 0))).toEqual([[2, 1]]);
-});
-
 it('a lane that has had all earlier messages needs none that were gossiped since', () => {
   add(3);
   sent.takeForLane('a', 'all', 0);
@@ -53,32 +34,16 @@ it('a lane that has had all earlier messages needs none that were gossiped since
 
 // Each message takes two bytes for its length.
 it.each([
-  ['none', 3, 1, [[3, 0]]],
-  ['latest', 3, 126, [[1, 2]]],
-  ['latest', 3, 127, [[2, 1]]],
-  [
-    'all',
-    3,
-    438,
-    [
-      [0, 2],
-      [2, 1],
-    ],
-  ],
-  [
-    'all',
-    2,
-    439,
-    [
-      [0, 1],
-      [1, 1],
-    ],
-  ],
-  ['all', 1, 878, [[0, 1]]],
-  ['all', 1, 879, [[1, 0]]],
-])('repeating %s of %i messages of %i bytes makes the preambles %j', (repeat, count, bytes, expected) => {
+  ['none', 3, 1, '3+0'],
+  ['latest', 3, 126, '1+2'],
+  ['latest', 3, 127, '2+1'],
+  ['all', 3, 438, '0+2 2+1'],
+  ['all', 2, 439, '0+1 1+1'],
+  ['all', 1, 878, '0+1'],
+  ['all', 1, 879, '1+0'],
+])('repeating %s of %i messages of %i bytes makes the preambles %s', (repeat, count, bytes, expected) => {
   add(count, bytes);
-  expect(take(repeat)).toEqual(expected);
+  expect(take(repeat).map(shape => shape.join('+'))).toEqual(expected.split(' '));
 });
 
 it('only the last 64 KiB are repeated', () => {

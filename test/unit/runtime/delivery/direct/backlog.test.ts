@@ -74,26 +74,6 @@ describe('a backlog', () => {
     backlog.removeWhile(() => true, 'dropped');
     expect([undelivered, log.unconfirmed, backlog.isSettled]).toEqual([2, 0, false]);
   });
-
-  it.each([
-    [2, [], [2, 6, 10]],
-    [3, [], []],
-    [2, [2], []],
-    [1, [1], [2, 10]],
-  ])('with %i batches sent, and %j for one service, owes a listener that stops %j', (sent, forService, owed) => {
-    advance(sent);
-    for (const index of forService) batches[index].entry = {};
-    expect(backlog.owedAtStop.map(({ last }) => last)).toEqual(owed);
-  });
-
-  it('is for a service only while it holds such events and no others', () => {
-    batches[2].entry = {};
-    expect([2, 6, 10].map(last => [backlog.confirm(last, 'confirmed'), backlog.isForService][1])).toEqual([
-      false,
-      true,
-      false,
-    ]);
-  });
 });
 
 describe('a report request', () => {

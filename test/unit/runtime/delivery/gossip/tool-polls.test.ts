@@ -16,8 +16,9 @@ function burst() {
 
 function countPollsIn(ms) {
   const { round } = poller;
+  lab.drains = 0;
   lab.pass(ms);
-  poller.sendPending(lab.time);
+  if (lab.drains > 0) poller.sendPending(lab.time);
   return poller.round - round;
 }
 

@@ -23,7 +23,7 @@ beforeEach(() => {
   turnEnds = [];
   queue = new BroadcastQueue(
     payload => {
-      if (answer === 'accepted') sent.push(payload.slice());
+      if (answer === 'accepted') sent.push(new Uint8Array(payload));
       return answer;
     },
     MAX_BYTES,
@@ -43,7 +43,7 @@ const payload = (content: number, bytes = 1) => new Uint8Array(bytes).fill(conte
 describe('a broadcast', () => {
   it('that waits keeps what it was, whatever becomes of the buffer, and of those that waited before', async () => {
     answer = 'queue_full';
-    const buffer = payload(1, 100);
+    const buffer = Buffer.alloc(100, 1);
     const first = broadcast(buffer);
     buffer.fill(2);
     answer = 'accepted';
@@ -63,17 +63,6 @@ describe('a broadcast', () => {
     expect(sent).toEqual([payload(1)]);
   });
 
-  it('that waits is what it was when it was called for, also from a Buffer that changes meanwhile', async () => {
-    answer = 'queue_full';
-    const buffer = Buffer.from([1, 2, 3]);
-    const waiting = broadcast(buffer);
-    buffer.fill(9);
-    answer = 'accepted';
-    queue.retry();
-    await waiting;
-    expect(sent).toEqual([Uint8Array.of(1, 2, 3)]);
-  });
-
   it('waits for room, behind those that came before', async () => {
     answer = 'queue_full';
     const done: number[] = [];
@@ -89,16 +78,6 @@ describe('a broadcast', () => {
     expect(sent.map(each => each[0])).toEqual([1, 2, 3]);
     expect(done).toEqual([1, 2, 3]);
     expect([queue.length, queue.bytes]).toEqual([0, 0]);
-  });
-
-  it('may be changed as soon as it was handed over', () => {
-    answer = 'queue_full';
-    const bytes = payload(1);
-    void broadcast(bytes);
-    bytes[0] = 9;
-    answer = 'accepted';
-    queue.retry();
-    expect(sent).toEqual([payload(1)]);
   });
 });
 

@@ -74,10 +74,14 @@ describe('a message of a peer', () => {
     expect(lab.heard).toBe(2);
   });
 
-  it('moves the timer earlier only after the handlers', () => {
+  it('moves the timer earlier only after the handlers, and later at once', () => {
+    lab.setDeadline(lab.time + 5);
     lab.receiveMessage();
     expect(lab.isIdle).toBe(true);
     lab.react();
+    expect(lab.deadlines).toEqual([lab.engine.deadline()]);
+    lab.setDeadline(lab.time + 6);
+    lab.receiveMessage();
     expect(lab.deadlines).toEqual([lab.engine.deadline()]);
   });
 });
@@ -130,6 +134,7 @@ describe('the dispatch', () => {
     'pauses while a handler is measured: after %i ms, and %i more in the handler, has %i events',
     (ms, slowMs, heard) => {
       const { slice } = pump.handlers;
+      slice.slowMs = 20;
       lab.onEvent = () => {
         if (lab.heard > 1) return;
         lab.time += ms;
@@ -143,7 +148,9 @@ describe('the dispatch', () => {
       lab.react();
       expect(lab.heard).toBe(heard);
       lab.endTurn();
-      expect(lab.heard).toBe(2);
+      lab.queueEvents();
+      pump.handlers.source.afterHandlers();
+      expect([lab.heard, lab.turns]).toEqual([2, []]);
     },
   );
 
@@ -210,6 +217,7 @@ describe('an input backlog', () => {
   });
 
   it('waits until pending events are dispatched', () => {
+    lab.time = 50;
     lab.queueEvents(MAX_EVENTS);
     lab.receive();
     lab.endTurn();

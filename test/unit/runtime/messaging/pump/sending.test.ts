@@ -5,7 +5,6 @@ import {
   BURST_GAP_MS,
   GATHER_BYTES,
   GATHER_MS,
-  QUIET_MS,
   SMALL_BYTES,
 } from '../../../../../lib/runtime/messaging/pump/engine-pump.js';
 import { watch } from '../../../../support/nodes/wired-node.js';
@@ -70,7 +69,9 @@ describe('on a quiet node', () => {
 
   it.each(['drainAfterEmit', 'drainAfterSend'])('%s() dispatches what the engine has raised later, once', method => {
     lab.queueEvents();
-    times(3, () => pump[method](1));
+    pump[method](1);
+    expect(lab.reactions).toHaveLength(1);
+    times(2, () => pump[method](1));
     expect([lab.heard, lab.reactions.length, lab.turns]).toEqual([0, 1, []]);
     lab.react();
     expect([lab.heard, lab.hooks.onTurn]).toEqual([1, 1]);
@@ -80,7 +81,6 @@ describe('on a quiet node', () => {
 describe('on a busy node', () => {
   beforeEach(() => {
     pump.drain();
-    lab.time += QUIET_MS;
   });
 
   it('small events wait for a turn that brings no more', () => {
@@ -92,7 +92,7 @@ describe('on a busy node', () => {
   });
 
   it.each([
-    ['time', 10, GATHER_MS / 4 + 0.001],
+    ['time', 10, GATHER_MS / 4],
     ['size', GATHER_BYTES / 4, 0],
   ])('a stream of small events is gathered up to the %s limit', (_, bytesPerTurn, msPerTurn) => {
     const sent = times(4, () => {
@@ -188,7 +188,7 @@ describe('the promise of an emit', () => {
   const accepted = new BroadcastQueue().accepted(1);
 
   it.each([
-    ['has sent', () => lab.endTurn()],
+    ['has sent', () => pump.drain()],
     ['has stopped', () => pump.stop()],
   ])('is held until the pump %s', async (_, act) => {
     lab.connect();

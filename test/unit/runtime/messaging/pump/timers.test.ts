@@ -31,14 +31,15 @@ it('the deadline of the engine is kept, also after it has moved, and without inp
 
 it('a timer that comes early is set anew', () => {
   setTimer(100);
-  lab.time = 99;
-  lab.pump.wake();
-  expect([lab.timeouts.length, lab.deadlines]).toEqual([1, [100]]);
+  const [early] = lab.timers;
+  early.at = 99;
+  lab.pass(100);
+  expect(lab.timeouts.map(({ at }) => at)).toEqual([99, 100]);
 });
 
 /** Reads what has arrived before the callbacks of each turn, as a socket does. */
 function catchUp(waiting, turnMs = 0) {
-  while (lab.timeouts.length === 0) {
+  while (lab.timeouts.length === 0 && lab.turns.length > 0) {
     const count = Math.min(READS_PER_TURN, waiting);
     waiting -= count;
     lab.time += turnMs;
@@ -58,6 +59,14 @@ describe('a timer that is late', () => {
   ])('by %i ms, with %d datagrams unread, waits for %i of them', (lateMs, waiting, received) => {
     stall(lateMs);
     expect(catchUp(waiting)).toMatchObject({ at: 100 + lateMs, lateMs, received });
+  });
+
+  it('waits for no more turns than bring input, and sets no timer meanwhile', () => {
+    stall(5_000);
+    lab.receive();
+    lab.endTurn();
+    expect(lab.isIdle).toBe(true);
+    expect(catchUp(READS_PER_TURN, 10).at).toBe(5_120);
   });
 
   it('waits for a socket that reads after the callbacks of the turn', () => {

@@ -11,14 +11,14 @@ let warned: string[];
 let hasPeers: boolean;
 let port: number;
 
-function start(options: GwyhNodeOptions = {}): ConnectionWarnings {
+function start(options: GwyhNodeOptions = {}, { isSingle = false, hasJoined = false } = {}): ConnectionWarnings {
   const logger = { log: () => undefined, error: () => undefined, warn: (message: string) => void warned.push(message) };
   return new ConnectionWarnings(
     resolveSettings({ network, logger, ...options }, {}),
     () => hasPeers,
     () => port,
-    () => false,
-    () => false,
+    () => isSingle,
+    () => hasJoined,
   );
 }
 
@@ -30,16 +30,6 @@ beforeEach(() => {
 });
 
 describe('the operator is told', () => {
-  it('that no key fits, with the address and the options to compare', () => {
-    const warnings = start();
-    warnings.noKeyFits(STRANGER);
-    network.advance(5_000);
-    warnings.noKeyFits(STRANGER);
-    expect(warned.length).toBe(1);
-    expect(warned[0]).toContain('192.0.2.1:7');
-    expect(warned[0]).toContain('"keys" and "cluster"');
-  });
-
   it('nothing of keys while others may still send to a former life of this node', () => {
     const warnings = start();
     for (let ms = 0; ms < 5_000; ms += 100) {
@@ -61,7 +51,7 @@ describe('the operator is told', () => {
     network.advance(5_000);
     warnings.noKeyFits(another);
     expect(warned.length).toBe(1);
-    expect(warned[0]).toContain('192.0.2.1:8');
+    expect(warned[0]).toMatch(/192.0.2.1:8.*"keys" and "cluster"/);
   });
 
   it('that a clock differs, by how much, and what is allowed', () => {
@@ -133,4 +123,37 @@ describe('the operator is told', () => {
     network.advance(600_000);
     expect(warned).toEqual([]);
   });
+});
+
+it.each([
+  [{ isSingle: true }, 6969, /^The seeds \(a:1\) list only this node.*SINGLE_REPLICA/, 1],
+  [{ isSingle: true }, 50_000, /is using port 6969.*NO_RESPONSE/, 2],
+  [{ hasJoined: true }, 50_000, /Still trying\. .GWYH_CLUSTER_NO_RESPONSE/, 2],
+])('a node with %j at port %i and without peers logs %s', (state, boundPort, line, count) => {
+  port = boundPort;
+  start({ peers: ['a:1'] }, state);
+  network.advance(80_000);
+  expect(warned).toEqual(Array(count).fill(expect.stringMatching(line)));
+});
+
+it('the last finding about keys or clocks replaces the general advice', () => {
+  const warnings = start({ peers: ['a:1'] });
+  expect(warnings.explainIsolation()).toContain('Check that they are running');
+  warnings.clockSkew(STRANGER, 90_000);
+  expect(warnings.explainIsolation()).toMatch(/^No response from the seeds \(a:1\)\. The clock of 192.0.2.1:7 differs/);
+});
+
+it('a sender without a fitting key stays tracked while it keeps sending', () => {
+  const warnings = start();
+  for (let i = 0; i < 4; i++) {
+    warnings.noKeyFits(STRANGER);
+    network.advance(100_000);
+  }
+  expect(warned.filter(line => line.includes('KEY_MISMATCH'))).toHaveLength(3);
+});
+
+it('CPU starvation is logged once a minute', () => {
+  const warnings = start();
+  warnings.stop();
+  expect([0, 59_999, 1].map(ms => (network.advance(ms), warnings.starved(), warned.length))).toEqual([1, 1, 2]);
 });

@@ -66,56 +66,17 @@ describe('events that nobody handles', () => {
 });
 
 it.each([
-  ['a short wait', [[0, 999]], 999, 0],
-  [
-    'waits that add up to a second',
-    [
-      [0, 500],
-      [29_000, 29_500],
-    ],
-    1_000,
-    1,
-  ],
-  [
-    'waits that overlap',
-    [
-      [0, 600],
-      [100, 900],
-    ],
-    900,
-    0,
-  ],
-  [
-    'waits that are 30 s apart',
-    [
-      [50_000, 50_500],
-      [80_000, 80_500],
-    ],
-    1_000,
-    0,
-  ],
-  [
-    'long waits within 30 s',
-    [
-      [0, 2_000],
-      [3_000, 5_000],
-    ],
-    4_000,
-    1,
-  ],
-  [
-    'long waits over more than that',
-    [
-      [0, 2_000],
-      [30_000, 32_000],
-    ],
-    4_000,
-    2,
-  ],
+  ['a short wait', '0-999', 999, 0],
+  ['waits that add up to a second', '0-500 29000-29500', 1_000, 1],
+  ['waits that overlap', '0-600 100-900', 900, 0],
+  ['waits that are 30 s apart', '50000-50500 80000-80500', 1_000, 0],
+  ['long waits within 30 s', '0-2000 3000-5000', 4_000, 1],
+  ['long waits over more than that', '0-2000 30000-32000', 4_000, 2],
 ])('backpressure is counted, and logged from a second per 30 s on: %s', (_, waits, totalMs, count) => {
   const { lines, clock, log } = setUp();
   const warnings = new BackpressureWarnings(clock, log);
-  for (const [since, now] of waits) {
+  for (const wait of waits.split(' ')) {
+    const [since, now] = wait.split('-').map(Number);
     clock.advance(now - clock.now());
     warnings.add(since, now, () => '"a" for "b"');
   }

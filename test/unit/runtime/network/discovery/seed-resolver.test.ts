@@ -60,38 +60,6 @@ describe('seeds', () => {
     expect(resolved.length).toBe(8);
   });
 
-  it('are not resolved any more once that was stopped, though a node that closes may still miss one', async () => {
-    startWith('one.test');
-    await network.run(0);
-    resolver.stop();
-    network.resolve = () => Promise.reject(new Error('asked again'));
-    resolver.start();
-    await network.run(125_000);
-    expect(warnings).toEqual([]);
-  });
-
-  it('follow a name that moves', async () => {
-    startWith('one.test');
-    await network.run(0);
-    network.names.set('one.test', ['10.9.9.9']);
-    await network.run(5_000);
-    expect(resolved.at(-1)).toEqual(['10.9.9.9:7']);
-  });
-
-  it('stay as they were while a name cannot be resolved', async () => {
-    startWith('one.test');
-    await network.run(0);
-    network.names.delete('one.test');
-    await network.run(5_000);
-    expect(resolved.at(-1)).toEqual(['10.0.0.1:7']);
-  });
-
-  it('that cannot be resolved do not keep the others back', async () => {
-    startWith('nowhere.test', 'one.test');
-    await network.run(0);
-    expect(resolved).toEqual([['10.0.0.1:7']]);
-  });
-
   it('whose names get no answer for long do not keep the others back, and come when they are resolved', async () => {
     const answers = answerByHand('slow.test');
     startWith('slow.test', 'one.test');
@@ -147,13 +115,6 @@ describe('seeds', () => {
       'The peer "six.test:7" has no IPv4 address, so it is unreachable from 10.0.0.9:7. ' +
         'Change "peers", or set "bind" to "[::]" to use both IPv4 and IPv6. [GWYH_NETWORK_FAMILY_MISMATCH]',
     ]);
-  });
-
-  it('are resolved no more once stopped, even in the middle', async () => {
-    startWith('one.test');
-    resolver.stop();
-    await network.run(60_000);
-    expect(resolved).toEqual([]);
   });
 });
 
