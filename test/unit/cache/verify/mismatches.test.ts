@@ -4,6 +4,8 @@ import { GwyhCache } from '../../../../lib/cache/index.js';
 import { Excuses } from '../../../../lib/cache/verify/excuses.js';
 import { Streaks } from '../../../../lib/cache/verify/streaks.js';
 import { beginHandler } from '../../../../lib/cache/writing/scope.js';
+import { startLoad } from '../../../support/nodes/cache-cluster.js';
+import { KEYS } from '../../../support/nodes/cache-fleet.js';
 import { createParts, partsOf, startLab, times } from '../cache-lab.js';
 
 describe('a mismatch', () => {
@@ -91,10 +93,20 @@ describe('a mismatch', () => {
     cache.close();
     const caches = cluster.nodes.map(each => new GwyhCache(each, { distribute: true, commitLagMs: 0 }));
     await pass(6_000);
-    for (const each of caches) await cluster.outcome(each.wrap('k', () => 'old'));
-    await caches[0].wrap('k', () => 'new', { verify: 1 });
+    const readAll = (own, value, options) =>
+      cluster.outcome(Promise.all(KEYS.map(key => own.wrap(key, () => value, options))));
+    for (const each of caches) await readAll(each, 'old');
+    await readAll(caches[0], 'new', { verify: 1 });
     await pass(4_500);
-    expect(await cluster.outcome(caches[0].wrap('k', () => 'new'))).toBe('new');
+    expect(await readAll(caches[0], 'new')).toEqual(KEYS.map(() => 'new'));
+  });
+
+  it('is reported once, and a check of its entry that ends later gets the same result', async () => {
+    await differ();
+    const finish = await startLoad(cache, 'k');
+    await pass(4_500);
+    await finish('new');
+    expect([results(), cache.stats().findings]).toEqual([['wrong', 'wrong'], 1]);
   });
 
   it('ends although the logger throws', async () => {
