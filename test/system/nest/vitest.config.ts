@@ -13,8 +13,24 @@ const TESTS = [
   'test/system/conformance/{bootstrap,pipeline}.test.ts',
 ];
 
+/** The cases that fail on some supported releases. `npm test` runs them. */
+const LEFT_OUT = [
+  // Nest 11.1.2 has no processing hooks.
+  '"hasHooks":true',
+  // A known fault on Nest 11 and 12.0.2: `useMocker()` may give no cache to a service that is not a singleton.
+  'useMocker(), with a transient provider',
+  'a unit test of a request-scoped service',
+];
+const testNamePattern = new RegExp(`^(?!.*(${LEFT_OUT.map(title => RegExp.escape(title)).join('|')}))`);
+
 /** Most of this code runs too briefly to repay V8's optimizing compiler and helper threads. */
 const SHORT_RUN = ['--no-opt', '--single-threaded-gc'];
 
 // With one worker, Nest and the library are loaded once.
-export default configOf([], { ...COMPILED_LIBRARY, include: TESTS, maxWorkers: 1, execArgv: SHORT_RUN });
+export default configOf([], {
+  ...COMPILED_LIBRARY,
+  include: TESTS,
+  testNamePattern,
+  maxWorkers: 1,
+  execArgv: SHORT_RUN,
+});
