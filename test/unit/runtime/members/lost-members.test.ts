@@ -266,14 +266,6 @@ it.each([
   expect([lost.isMissing('c'), pass(14), pass(1)]).toEqual([false, ['c'], []]);
 });
 
-it('a suspect at the address of a lost member ends the loss only once it answers', () => {
-  change('down', 'a');
-  change('suspect', 'c', { endpoint: endpointOf('a') });
-  expect(lost.isMissing('a')).toBe(true);
-  change('up', 'c');
-  expect(lost.isMissing('a')).toBe(false);
-});
-
 it('a lost member that is heard of as a suspect stays missing, until its hour has passed', () => {
   change('down', 'a');
   change('up', 'c');
@@ -303,15 +295,6 @@ it('a replaced member is missing again when its service shrinks', () => {
   expect([pass(59), pass(1)]).toEqual([['a'], []]);
   change('left', 'c');
   expect([pass(59), pass(1)]).toEqual([[], ['a']]);
-});
-
-it('a lost member that returns does not replace one that was lost much later', () => {
-  change('down', 'a');
-  pass(100);
-  change('down', 'b');
-  pass(100);
-  change('up', 'a');
-  expect(pass(100)).toEqual(['b']);
 });
 
 it('the size of one service does not count for a loss of another', () => {

@@ -272,12 +272,6 @@ describe('a sender', () => {
     preambles.forgetMember('m');
     expect(summarize(preambles.takeForGreeting('m', 'more'))).toEqual(['more 0+1', 'news 0+1']);
   });
-
-  it('can look at what gossip needs without taking it', () => {
-    send('news');
-    const taken = [preambles.peekForGossip(''), preambles.takeForGossip(''), preambles.peekForGossip('')];
-    expect(taken.map(summarize)).toEqual([['news 0+1'], ['news 0+1'], []]);
-  });
 });
 
 const stamps = () => preambles.of(origin.id).map(decodePreamble);

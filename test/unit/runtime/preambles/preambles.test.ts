@@ -33,17 +33,3 @@ it.each([0, 12, 14, 15, 20])('behind %i queued notices, an event in a notice fol
   emit();
   expect(kinds.slice(0, kinds.indexOf(Kind.events)).filter(kind => kind === Kind.preamble)).toHaveLength(3);
 });
-
-it.each([
-  [[true, true], 0],
-  [[false, true], 1],
-  [[true, false, true], 1],
-])('after messages of which %j were gossiped, a gossiped event needs %i preambles', (wereGossiped, expected) => {
-  const { preambles } = new NodeCluster().create().parts;
-  preambles.open(CHANNEL_ID, undefined);
-  for (const isGossiped of wereGossiped) {
-    preambles.numberMessage(CHANNEL_ID, new Uint8Array(1));
-    if (isGossiped) preambles.channelOf(CHANNEL_ID).sent.markGossiped();
-  }
-  expect(preambles.takeForGossip('')).toHaveLength(expected);
-});

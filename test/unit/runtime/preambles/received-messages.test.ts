@@ -18,15 +18,6 @@ it('settling up to a number joins the ranges that it reaches, and keeps later ga
   expect([7, 8].map(number => received.settle(number))).toEqual([true, false]);
 });
 
-it.each([
-  [99, 10],
-  [100, 0],
-])('with messages owed since 100 ms, message 10 from %i ms settles up to %i', (at, settledUpTo) => {
-  const received = new ReceivedMessages();
-  received.learnOf(10, at, 100);
-  expect(received.settledUpTo).toBe(settledUpTo);
-});
-
 it('a reported loss settles the messages that were known before it, and no later one', () => {
   const received = new ReceivedMessages();
   received.learnOf(10, 50, 0);

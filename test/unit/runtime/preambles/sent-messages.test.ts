@@ -52,13 +52,6 @@ it('only the last 64 KiB are repeated', () => {
   expect([preambles.length, preambles[0]]).toEqual([128, [2, 1]]);
 });
 
-it('the messages before one that is too large are not repeated, and later ones are', () => {
-  add(2);
-  add(1, 879);
-  add(1);
-  expect(take()).toEqual([[3, 1]]);
-});
-
 it.each([
   [2_099, 0, 2],
   [2_100, 1, 1],

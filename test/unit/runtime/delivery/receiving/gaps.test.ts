@@ -89,7 +89,7 @@ it('an unordered lane does not raise missed ahead of the next event', () => {
 });
 
 it('the answer to a greeting names the gossip from before the join, which is then skipped', () => {
-  lab.engine.baselineOf = () => 7;
+  vi.spyOn(lab.engine, 'baselineOf').mockReturnValue(7);
   emitter.sendPositions({}, { greeting: [-1, 0] });
   times(2, i => emitter.gossip(7 + i));
   expect([reports(), lab.delivered]).toMatchObject([[{ baseline: 7, gossiped: 8, isGossiped: false }], ['g8']]);

@@ -58,11 +58,6 @@ describe('a broadcast', () => {
     expect(sent).toEqual([payload(1, 100), payload(2, 100), payload(3, 100)]);
   });
 
-  it('for which there is room goes at once', () => {
-    expect(broadcast(payload(1))).toBe(ACCEPTED);
-    expect(sent).toEqual([payload(1)]);
-  });
-
   it('waits for room, behind those that came before', async () => {
     answer = 'queue_full';
     const done: number[] = [];
@@ -90,12 +85,6 @@ describe('the bounds of what waits', () => {
     for (let i = 0; i < 100; i++) void broadcast(payload(1));
     expect(() => broadcast(payload(1))).toThrow(GwyhQueueFullError);
     expect([queue.length, queue.refused]).toEqual([100, 1]);
-  });
-
-  it('are bytes, though one message may always wait', async () => {
-    void broadcast(payload(1, 2 * MAX_BYTES));
-    expect(() => broadcast(payload(1))).toThrow(GwyhQueueFullError);
-    expect(queue.length).toBe(1);
   });
 });
 

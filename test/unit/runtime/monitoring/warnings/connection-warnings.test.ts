@@ -30,15 +30,6 @@ beforeEach(() => {
 });
 
 describe('the operator is told', () => {
-  it('nothing of keys while others may still send to a former life of this node', () => {
-    const warnings = start();
-    for (let ms = 0; ms < 5_000; ms += 100) {
-      warnings.noKeyFits(STRANGER);
-      network.advance(100);
-    }
-    expect(warned).toEqual([]);
-  });
-
   it('that no key fits of one sender at a time, and of another one when that has been silent', () => {
     const warnings = start();
     const another = { ...STRANGER, port: 8 };

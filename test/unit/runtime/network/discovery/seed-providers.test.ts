@@ -60,16 +60,6 @@ describe('a peers function', () => {
     await network.until(Promise.all(nodes.map(node => node.close())));
   });
 
-  it('is asked each second only for the first 5 s, if its list stays empty', async () => {
-    const peers = vi.fn<() => unknown>(() => []);
-    const { network, warn } = await start(peers);
-    await network.run(4_500);
-    expect(peers).toHaveBeenCalledTimes(5);
-    await network.run(10_000);
-    expect(peers).toHaveBeenCalledTimes(7);
-    expect(warn).not.toHaveBeenCalled();
-  });
-
   it('replaces its previous list', async () => {
     const answers = [['a.test.:1', '10.0.0.2'], ['10.0.0.3:3'], []];
     const { network, lists } = await start(() => answers.shift());

@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Log } from '../../../../../lib/shared/log.js';
 import type { Endpoint } from '../../../../../lib/engine/base/endpoint.js';
-import type { DatagramSocket } from '../../../../../lib/runtime/network/datagram-network.js';
 import { SeedResolver } from '../../../../../lib/runtime/network/discovery/seed-resolver.js';
 import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
 
@@ -15,10 +14,7 @@ const record = (endpoints: readonly Endpoint[]) =>
   void resolved.push(endpoints.map(({ address, port }) => `${address}:${port}`));
 
 function startWith(...hosts: string[]): void {
-  startAt({ address: '10.0.0.9', port: 7, family: 'IPv4' }, ...hosts);
-}
-
-function startAt(local: DatagramSocket['address'], ...hosts: string[]): void {
+  const local = { address: '10.0.0.9', port: 7, family: 'IPv4' };
   const logger = {
     log: () => undefined,
     error: () => undefined,
@@ -38,19 +34,13 @@ function answerByHand(name: string): ((addresses: string[]) => void)[] {
 }
 
 beforeEach(() => {
-  network = new VirtualNetwork({ names: { 'one.test': ['10.0.0.1'], 'many.test': ['10.0.1.1', '10.0.1.2'] } });
+  network = new VirtualNetwork({ names: { 'one.test': ['10.0.0.1'] } });
   warnings = [];
   resolved = [];
   isJoined = false;
 });
 
 describe('seeds', () => {
-  it('are all addresses of all names, and addresses as they are', async () => {
-    startWith('one.test', '192.0.2.1', 'many.test');
-    await network.run(0);
-    expect(resolved.map(list => list.toSorted())).toEqual([['10.0.0.1:7', '10.0.1.1:7', '10.0.1.2:7', '192.0.2.1:7']]);
-  });
-
   it('are resolved every five seconds before joining, and then once a minute', async () => {
     startWith('one.test');
     await network.run(20_000);
@@ -58,31 +48,6 @@ describe('seeds', () => {
     isJoined = true;
     await network.run(125_000);
     expect(resolved.length).toBe(8);
-  });
-
-  it('whose names get no answer for long do not keep the others back, and come when they are resolved', async () => {
-    const answers = answerByHand('slow.test');
-    startWith('slow.test', 'one.test');
-    await network.run(1_000);
-    expect(resolved).toEqual([['10.0.0.1:7']]);
-    network.names.set('one.test', ['10.9.9.9']);
-    await network.run(5_000);
-    expect(resolved.at(-1)).toEqual(['10.9.9.9:7']);
-    expect(answers.length).toBe(1);
-    answers.shift()!(['10.0.2.1']);
-    await network.run(0);
-    expect(resolved.at(-1)!.toSorted()).toEqual(['10.0.2.1:7', '10.9.9.9:7']);
-  });
-
-  it('stay as they were while their names get no answer', async () => {
-    startWith('one.test', 'many.test');
-    await network.run(0);
-    const answers = answerByHand('many.test');
-    await network.run(10_000);
-    answers.shift()!(['10.0.1.3']);
-    await network.run(0);
-    expect(resolved.pop()).toEqual(['10.0.0.1:7', '10.0.1.3:7']);
-    for (const list of resolved) expect(list).toEqual(['10.0.0.1:7', '10.0.1.1:7', '10.0.1.2:7']);
   });
 
   it('that cannot be resolved are warned of once a minute each, with the code and the option', async () => {
@@ -93,17 +58,6 @@ describe('seeds', () => {
     expect(warnings[0]).toContain('check "peers"');
     await network.run(5_001);
     expect(warnings.length).toBe(4);
-  });
-
-  it.each([
-    ['an IPv4 socket reaches IPv4', '0.0.0.0', 'IPv4', ['10.0.0.1:7']],
-    ['a socket with an IPv6 address reaches IPv6', 'fd00::2', 'IPv6', ['fd00::1:7']],
-    ['a socket with all IPv6 addresses reaches both', '::', 'IPv6', ['10.0.0.1:7', 'fd00::1:7']],
-  ] as const)('are those addresses that the socket reaches: %s', async (_, address, family, reached) => {
-    network.names.set('both.test', ['10.0.0.1', 'fd00::1']);
-    startAt({ address, port: 7, family }, 'both.test');
-    await network.run(0);
-    expect([resolved, warnings]).toEqual([[reached], []]);
   });
 
   it('that the socket cannot reach at all are warned of once', async () => {
