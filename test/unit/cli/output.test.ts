@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { toJson } from '../../../lib/cli/output.js';
-import { escapeControls } from '../../../lib/runtime/internal.js';
+import { escapeControls } from '../../../lib/shared/index.js';
 
 it('escapes control characters without changing the value of JSON', () => {
   const text = 'é\u001b[2J\r\n\u007f\u009b\u202e\u2028';
