@@ -17,7 +17,7 @@ const TESTS = [
 const LEFT_OUT = [
   // Nest 11.1.2 has no processing hooks.
   '"hasHooks":true',
-  // A known fault on Nest 11 and 12.0.2: `useMocker()` may give no cache to a service that is not a singleton.
+  // On Nest 11 and 12.0.2, `useMocker()` mocks no injected property of a service that is not a singleton.
   'useMocker(), with a transient provider',
   'a unit test of a request-scoped service',
 ];
