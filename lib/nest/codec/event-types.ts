@@ -34,7 +34,7 @@ export function errorToData(error: Error): object {
   return { name, message, stack, cause, errors, ...(error as object) };
 }
 
-/** The same without the errors that it wraps, unless they are enumerable. */
+/** An error as plain data, without the errors that it wraps, unless they are enumerable. */
 export function errorToShallowData(error: Error): object {
   const { name, message, stack } = error;
   return { name, message, stack, ...(error as object) };

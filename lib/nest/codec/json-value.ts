@@ -30,8 +30,8 @@ function describeFailure(cause: unknown): string {
 }
 
 /**
- * Gives the result of `JSON.parse(JSON.stringify(value))`. Those cannot stop at a size limit: even a replacer sees a Buffer
- * only after it has become an array.
+ * Gives the result of `JSON.parse(JSON.stringify(value))`. The two calls cannot stop at a size limit: even a replacer
+ * sees a Buffer only after it has become an array.
  */
 class JsonCopy {
   /** A lower bound of the copy's size in MessagePack. */

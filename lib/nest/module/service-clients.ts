@@ -102,7 +102,7 @@ function createProviders(registration: Registration): Provider[] {
     ...given
   } = { ...registration } as Partial<GwyhAsyncClientRegistration & GwyhClassClientRegistration>;
   if (!name) throw new GwyhOptionsError('name', name, 'give each client the token by which it is injected.');
-  // The same precedence as in Nest's ClientsModule.
+  // The options have the same precedence as in Nest's ClientsModule.
   const factoryToken = useFactory === undefined ? (useExisting ?? useClass) : undefined;
   const createOptions = factoryToken === undefined ? useFactory : callOptionsFactory;
   const client: Provider = {
