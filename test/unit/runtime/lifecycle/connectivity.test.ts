@@ -1,310 +1,257 @@
-import { describe, expect, it } from 'vitest';
-import { Log } from '../../../../lib/shared/log.js';
-import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
-import { Connectivity } from '../../../../lib/runtime/lifecycle/connectivity.js';
-import { NodeListeners } from '../../../../lib/runtime/listeners/node-listeners.js';
-import { JoinState } from '../../../../lib/runtime/members/join-state.js';
-import { GWYH_VISITOR } from '../../../../lib/runtime/members/visitor.js';
-import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { GWYH_VISITOR } from '../../../../lib/runtime/index.js';
+import { INTERNALS } from '../../../../lib/runtime/lifecycle/internals.js';
+import { DNS_NAME, NodeCluster } from '../../../support/nodes/node-cluster.js';
 
 const TOOL = { tags: { [GWYH_VISITOR]: 'watch' } };
+const [HOST, SEED] = ['10.9.0.1', '10.9.0.2'];
 
-const endpointOf = address => ({ address, port: 7 });
+let cluster, node, connectivity, warnings, others, partitions;
+beforeEach(() => (cluster = new NodeCluster()));
 
-let clock, connectivity, members, parts, engine, directory, resolver, lines, partitions, lateJoins;
+const pass = ms => cluster.pass(ms, Math.min(ms, 2_500));
+const knows = (instance, state) => node.members().find(({ id }) => id === instance.node.id)?.state === state;
 
-/** A node on the host "self" with a detection time of 3 s. A member's id is also its name and its host. */
-function start(seeds = [], { tags = {}, ...more } = {}) {
-  [clock, members, lines, partitions, lateJoins] = [new VirtualNetwork(), new Map(), [], [], []];
-  const logger = new Log({ log: line => lines.push(line), warn: line => lines.push(line) }, []);
-  const listeners = new NodeListeners(logger);
-  listeners.partition.add(cause => partitions.push(cause));
-  const heartbeat = { intervalMs: 1_500, missed: 2 };
-  const peers = seeds.map(host => ({ host, port: 7 }));
-  const joinHost = { isReady: () => true, findInstance: () => connectivity.findInstance() };
-  parts = {
-    id: 'self',
-    settings: { network: clock, logger, heartbeat, peers, zone: 'eu', cluster: 'shop', ...more },
-    labels: { nameOf: id => id },
-    handlers: { tags },
-    instance: { service: 'shop' },
-    listeners,
-    joinState: new JoinState(joinHost, listeners.createList()),
-    shutdown: new ShutdownState(4_000),
-    missed: { addLateJoin: apartMs => lateJoins.push(apartMs) },
-    channels: { listUnawareOfJoin: () => [] },
-  };
-  resolver = { current: seeds.map(endpointOf), unresolved: [], start() {} };
-  engine = {
-    get members() {
-      return [...members.values()].filter(({ state }) => state === 'up' || state === 'suspect');
-    },
-    get suspects() {
-      return engine.members.filter(({ state }) => state === 'suspect').map(({ id }) => id);
-    },
-    member: id => members.get(id),
-    membersAt: host => engine.members.filter(({ id }) => id === host),
-    seeds: { candidates: () => resolver.current, has: () => true, lastAnswer() {}, wasDialled: () => true },
-    linkedSince: Infinity,
-    peerCount: 0,
-  };
-  directory = {
-    nameOf: id => ({ service: members.get(id)?.service ?? 'shop' }),
-    profileOf: id => members.get(id),
-    isEnding: id => members.get(id).isEnding,
-  };
-  connectivity = new Connectivity(parts, engine, directory, resolver, { address: endpointOf('self') });
+/** Starts the node under test, and then other instances that have it as their seed. */
+async function start(options = {}, otherOptions = []) {
+  ({ node, warnings } = await cluster.start({ bind: `${HOST}:6969`, ...options }));
+  ({ connectivity } = node[INTERNALS]);
+  [others, partitions] = [[], []];
+  node[INTERNALS].onPartition(cause => partitions.push(cause));
+  for (const each of otherOptions) others.push(await cluster.start({ peers: [HOST], ...each }));
+  if (others.length > 0) await cluster.converge();
 }
 
-function change(type, id, fields = {}) {
-  const member = members.get(id) ?? {
-    id,
-    zone: 'eu',
-    endpoint: endpointOf(id),
-    tags: {},
-    incarnation: clock.wallClock(),
-  };
-  members.set(id, Object.assign(member, fields, { state: type, changedAt: clock.now() }));
-  connectivity.memberChanged({ type, member });
-  parts.joinState.update();
+/** Returns how long it takes until the condition holds, ms. */
+function timeUntil(condition) {
+  const { network } = cluster;
+  const startedAt = network.now();
+  expect(network.advanceUntil(condition, 120_000)).toBe(true);
+  return network.now() - startedAt;
 }
 
-function join(...ids) {
-  for (const id of ids) change('up', id);
-  parts.joinState.readinessChanged(true);
+function crash(...instances) {
+  for (const instance of instances) instance.crash();
+  timeUntil(() => instances.every(instance => knows(instance, undefined)));
 }
 
-/** A node that has run with these members for 100 s, and has no review pending. */
-function startWith(...ids) {
-  start();
-  join(...ids);
-  clock.advance(100_000);
-  lines.length = 0;
-}
+describe('a node that is cut off', () => {
+  it('is partitioned from the first review after 4.5 s of silence, until 15 s after the next one without it', async () => {
+    await start({}, [{}, {}]);
+    cluster.isolate(node);
+    timeUntil(() => !node.isReady || others.some(other => knows(other, 'suspect')));
+    expect(timeUntil(() => connectivity.isPartitioned)).toBeCloseTo(5_000, -2);
+    cluster.network.heal();
+    timeUntil(() => node.isReady && others.every(other => knows(other, 'up')));
+    const catchUpMs = timeUntil(() => !connectivity.isPartitioned);
+    expect([catchUpMs >= 15_000, catchUpMs <= 17_500]).toEqual([true, true]);
+    expect(partitions).toEqual([expect.stringMatching(/^Missing: .+, .+\.$/), undefined]);
+    expect(connectivity.partitionedUntil).toBeCloseTo(cluster.network.now(), -2);
+  });
 
-function isPartitionedAfter(ms) {
-  clock.advance(ms);
-  return connectivity.isPartitioned;
-}
+  it('with a few others, and so stays ready, is partitioned while the rest are only suspects', async () => {
+    await start({}, Array(5).fill({}));
+    cluster.isolate(node, others[0].node);
+    timeUntil(() => connectivity.isPartitioned);
+    expect([node.isReady, node.members().length]).toEqual([true, 5]);
+  });
 
-describe('a silence', () => {
-  it('of suspects is a partition from the first review after 4.5 s, until 15 s after the next one without them', () => {
-    startWith('b', 'a', 'c');
-    change('suspect', 'b');
-    clock.advance(1_000);
-    change('suspect', 'a');
-    expect([3_999, 1].map(isPartitionedAfter)).toEqual([false, true]);
-    for (const id of 'ab') change('up', id);
-    expect([17_499, 1].map(isPartitionedAfter)).toEqual([true, false]);
-    expect([partitions, connectivity.partitionedUntil]).toEqual([['Missing: a, b.', undefined], clock.now()]);
-    const endedAt = clock.now();
-    change('suspect', 'a');
-    clock.advance(2_500);
-    expect(connectivity.partitionedUntil).toBe(endedAt);
+  it('is not partitioned if it is ready again at once', async () => {
+    await start({}, [{}, {}]);
+    cluster.isolate(node);
+    timeUntil(() => !node.isReady);
+    cluster.network.heal();
+    await pass(20_000);
+    expect(partitions).toEqual([]);
   });
 
   it.each([
-    ['a tool', () => [change('suspect', 'tool', TOOL), change('suspect', 'a'), change('up', 'a')]],
-    ['a member that has announced its end', () => change('suspect', 'a', { isEnding: true })],
-    ['a node that is ready again', () => [connectivity.unready(), connectivity.ready()]],
-  ])('of %s is no partition', (_, act) => {
-    startWith('a');
-    act();
-    expect(isPartitionedAfter(10_000)).toBe(false);
-  });
-
-  it.each([
-    [false, true],
-    [true, false],
-  ])('of a node without links counts only for members that it has not heard of since (%s)', (isHeard, expected) => {
-    startWith('a');
-    connectivity.unready();
-    clock.advance(1_000);
-    if (isHeard) change('up', 'a');
-    expect([3_999, 1].map(isPartitionedAfter)).toEqual([false, expected]);
+    ['tools', TOOL, () => {}],
+    ['members that have announced their end', {}, other => other.node[INTERNALS].announceEnd()],
+  ])('from %s is not partitioned', async (_, options, prepare) => {
+    await start({}, [options, options]);
+    others.forEach(prepare);
+    await pass(500);
+    cluster.isolate(node);
+    timeUntil(() => node.members().length === 0);
+    await pass(5_000);
+    expect(partitions).toEqual([]);
   });
 });
 
 describe('a loss', () => {
-  it('is a partition at once, names the latest eight members, and is logged once', () => {
-    const ids = [...'abcdefghi'];
-    startWith(...ids);
-    for (const id of ids) change('down', id);
+  it('is a partition at once, lists the latest eight members, and is logged once', async () => {
+    await start({}, Array(9).fill({}));
+    const lost = [];
+    node.on('down', ({ address }) => lost.unshift(address));
+    crash(...others);
     expect([connectivity.isPartitioned, connectivity.mayHaveInstances()]).toEqual([true, true]);
-    const lostNames = [...'ihgfedcb'];
-    expect(connectivity.missing).toEqual({ lostNames, lostAddresses: lostNames.map(name => `${name}:7`) });
-    clock.advance(70_000);
-    expect([lines, partitions]).toEqual([[expect.stringContaining('9 of 9')], ['Missing: a, b, c and 6 more.']]);
+    expect(connectivity.missing.lostAddresses).toEqual(lost.slice(0, 8));
+    await pass(70_000);
+    expect(warnings.filter(line => line.includes('CONTACT_LOST'))).toHaveLength(1);
+    expect(partitions).toEqual([expect.stringMatching(/ and \d more\.$/)]);
   });
 
-  it('is not logged later, when others leave', () => {
-    startWith(...'abcde');
-    for (const id of 'ab') change('down', id);
-    clock.advance(2_500);
-    for (const id of 'cd') change('left', id);
-    clock.advance(2_500);
-    expect(lines).toEqual([]);
+  it('is not logged later, when others leave', async () => {
+    await start({}, Array(5).fill({}));
+    crash(others[0], others[1]);
+    await pass(2_500);
+    await cluster.outcome(Promise.all([others[2].node.close(), others[3].node.close()]));
+    await pass(5_000);
+    expect(warnings.filter(line => line.includes('CONTACT_LOST'))).toEqual([]);
   });
 
-  it('ends with a late leave, which also ends the wait for the member', () => {
-    startWith('a', 'b');
-    const departures = [];
-    parts.listeners.silentDeparture.add(({ name, missingMs }) => missingMs === 0 && departures.push(name));
-    change('down', 'a');
-    clock.advance(20_000);
-    members.get('a').state = 'left';
-    expect([2_500, 15_000].map(isPartitionedAfter)).toEqual([true, false]);
-    expect(departures).toEqual(['a', 'a']);
+  it('ends with a leave that another member passes on', async () => {
+    await start({}, [{}, {}]);
+    cluster.isolate(node);
+    timeUntil(() => node.members().length === 0);
+    cluster.network.heal();
+    cluster.cut(cluster.instances[0], others[0]);
+    timeUntil(() => knows(others[1], 'up'));
+    await cluster.outcome(others[0].node.close());
+    await pass(25_000);
+    expect([connectivity.isPartitioned, connectivity.missing.lostNames]).toEqual([false, []]);
   });
 
   it.each([
     ['a replica', { service: 'shop' }, false],
-    ['another service', {}, true],
+    ['another service', { service: 'mail' }, true],
     ['a tool', { service: 'shop', ...TOOL }, true],
-  ])('is made up for only by a replica, if a late profile shows %s', (_, profile, expected) => {
-    startWith('a');
-    change('down', 'a');
-    change('up', 'b', { service: 'unknown' });
-    Object.assign(members.get('b'), profile);
-    directory.onProfile('b');
-    expect(isPartitionedAfter(70_000)).toBe(expected);
+  ])('that is followed by the start of %s, %j, remains a partition: %s', async (_, options, expected) => {
+    await start({ service: 'shop' }, [{ service: 'shop' }]);
+    await pass(70_000);
+    crash(others[0]);
+    const successor = await cluster.start({ peers: [HOST], ...options });
+    await pass(70_000);
+    expect(connectivity.isPartitioned).toBe(expected);
+    await cluster.outcome(successor.node.close());
+    await pass(70_000);
+    expect(connectivity.isPartitioned).toBe(true);
   });
 
-  it('counts again when the replacement goes, although the node was whole in between', () => {
-    startWith('a');
-    change('down', 'a');
-    change('up', 'b');
-    expect(isPartitionedAfter(70_000)).toBe(false);
-    change('left', 'b');
-    expect(isPartitionedAfter(70_000)).toBe(true);
+  it('ends when discovery drops the member', async () => {
+    await start({ peers: [DNS_NAME] }, [{}, {}]);
+    await pass(150_000);
+    crash(others[0]);
+    await pass(20_000);
+    expect(connectivity.isPartitioned).toBe(true);
+    cluster.network.names.set(DNS_NAME, [HOST, others[1].host]);
+    await pass(60_000);
+    expect(connectivity.isPartitioned).toBe(false);
   });
 
-  it('ends when discovery drops the member', () => {
-    start(['shop.test']);
-    resolver.current = ['self', 'a', 'b'].map(endpointOf);
-    join('a', 'b');
-    const list = hosts => connectivity.seedListed(parts.settings.peers[0], hosts.map(endpointOf));
-    clock.advance(300_000);
-    list(['self', 'a', 'b']);
-    change('down', 'a');
-    list(['self', 'b']);
-    expect([14_999, 1].map(isPartitionedAfter)).toEqual([true, false]);
-  });
-
-  it.each([
-    ['closes', () => [parts.shutdown.enter('closing', 0), change('down', 'a')]],
-    ['stops', () => [change('down', 'a'), connectivity.stop()]],
-  ])('is not reported by a node that %s', (_, act) => {
-    startWith('a');
-    parts.listeners.silentDeparture.add(({ name }) => lines.push(name));
-    act();
-    clock.advance(20_000);
-    expect([lines, partitions]).toEqual([[], []]);
+  it('is not reported by a node that has closed', async () => {
+    await start({}, [{}, {}]);
+    const reports = [];
+    node[INTERNALS].onSilentDeparture(departure => reports.push(departure));
+    crash(others[0]);
+    await cluster.outcome(node.close());
+    await pass(20_000);
+    expect([reports, partitions]).toEqual([[], []]);
   });
 });
 
 describe('seeds', () => {
   it.each([
-    [[], {}, [false, false, false]],
-    [['a'], {}, [true, true, false]],
-    [['a'], { isPeersDefault: true }, [false, false, false]],
-    [['self'], {}, [false, false, true]],
-    [['self', 'a'], {}, [false, false, false]],
-  ])('%j with %j make a node await its join, an outsider and a single replica: %j', (seeds, settings, expected) => {
-    const answers = ['awaitsJoin', 'isOutsider', 'isSingleReplica'].map(method => {
-      start(seeds, settings);
-      return connectivity[method]();
-    });
-    expect(answers).toEqual(expected);
-  });
-
-  it('that list nobody make no outsider, and a node that has joined awaits nothing', () => {
-    start(['a']);
-    resolver.current = [];
-    expect([connectivity.awaitsJoin(), connectivity.isOutsider()]).toEqual([true, false]);
-    join('a');
-    expect(connectivity.awaitsJoin()).toBe(false);
-  });
-
-  it('that list only this node make no single replica while a member is missing', () => {
-    start(['self']);
-    join('a');
-    change('down', 'a');
-    expect(connectivity.isSingleReplica()).toBe(false);
-  });
-
-  it('that are silent for 5 s are a partition, which the first join ends at once', () => {
-    start(['a']);
-    connectivity.seedsResolved();
-    expect([4_999, 1].map(isPartitionedAfter)).toEqual([false, true]);
-    join('a');
-    expect(partitions).toEqual([expect.stringContaining('No seed'), undefined]);
-    change('left', 'a');
-    expect(connectivity.mayHaveInstances()).toBe(false);
-  });
-
-  it('of the default may be other instances for 5 s, and are never a partition', () => {
-    start(['a'], { isPeersDefault: true });
-    clock.advance(4_999);
-    expect(connectivity.mayHaveInstances()).toBe(true);
-    clock.advance(1);
-    expect([connectivity.mayHaveInstances(), isPartitionedAfter(10_000)]).toEqual([false, false]);
+    ['list nobody keep the join pending', () => [], true],
+    ['include the node keep no join pending', [HOST, SEED], false],
+  ])('that %s, and make no outsider', async (_, peers, isPending) => {
+    await start({ peers });
+    await pass(1_000);
+    expect(node[INTERNALS].explainFailedJoin()).toBeUndefined();
+    expect(node[INTERNALS].explainPendingJoin() !== undefined).toBe(isPending);
   });
 
   it.each([
-    [1, false, 1],
-    [0, false, 0],
-    [1, true, 0],
-  ])('that are listed later, with %i peers and a brief answer (%s), draw %i warnings', (peerCount, answers, count) => {
-    startWith('a');
-    engine.peerCount = peerCount;
-    resolver.current = ['a', 'b'].map(endpointOf);
-    connectivity.seedsResolved();
-    if (answers) for (const type of ['up', 'left']) change(type, 'b');
-    clock.advance(180_000);
-    expect(lines.filter(line => line.includes('not answered once'))).toHaveLength(count);
+    [[HOST], 'GWYH_CLUSTER_SINGLE_REPLICA'],
+    [[HOST, SEED], 'GWYH_CLUSTER_NO_RESPONSE'],
+  ])('%j draw %s from a node without members', async (peers, code) => {
+    await start({ peers });
+    await pass(70_000);
+    expect(warnings[0]).toContain(code);
   });
+
+  it('that list only the node make no single replica while a member is missing', async () => {
+    await start({ peers: [HOST] }, [{}]);
+    crash(others[0]);
+    await pass(70_000);
+    expect(warnings.filter(line => line.includes('SINGLE_REPLICA'))).toEqual([]);
+  });
+
+  it('that are silent for 5 s are a partition, and hide no instance after a join', async () => {
+    await start({ peers: [SEED] });
+    await pass(1);
+    expect(timeUntil(() => connectivity.isPartitioned)).toBeCloseTo(5_000, -2);
+    const seed = await cluster.start({ bind: `${SEED}:6969` });
+    await cluster.until(() => node.isReady);
+    await cluster.outcome(seed.node.close());
+    expect([connectivity.isPartitioned, connectivity.mayHaveInstances()]).toEqual([false, false]);
+  });
+
+  it('of the default may be other instances for 5 s, but are no partition and keep no join pending', async () => {
+    await start({ peers: undefined, bind: '127.0.0.1:6970' });
+    await pass(1);
+    expect(node[INTERNALS].explainPendingJoin()).toBeUndefined();
+    expect(timeUntil(() => !connectivity.mayHaveInstances())).toBeCloseTo(5_000, -2);
+    await pass(10_000);
+    expect(partitions).toEqual([]);
+  });
+
+  it.each([
+    [1, [{}]],
+    [0, []],
+  ])(
+    'that are listed later, and stay silent, draw %i warnings from a node with as many peers',
+    async (count, peers) => {
+      await start({ peers: [DNS_NAME] }, peers);
+      await pass(10_000);
+      cluster.network.names.set(DNS_NAME, [...cluster.network.names.get(DNS_NAME), SEED]);
+      await pass(250_000);
+      expect(warnings.filter(line => line.includes('SEEDS_SILENT'))).toHaveLength(count);
+    },
+  );
 });
 
-const old = () => ({ incarnation: clock.wallClock() - 60_000 });
-
-function joinLate(settings) {
-  start([], settings);
-  clock.advance(20_000);
-  change('up', 'a', old());
-  parts.joinState.readinessChanged(true);
+/** Returns what the node logs. */
+async function joinLate(options) {
+  const lines = [];
+  const keep = line => lines.push(line);
+  const seed = await cluster.start({ bind: `${SEED}:6969` });
+  await start({ peers: [SEED], logger: { log: keep, warn() {}, error() {} }, ...options });
+  cluster.isolate(seed.node);
+  await pass(20_000);
+  cluster.network.heal();
+  timeUntil(() => node.isReady);
+  return lines;
 }
 
 describe('a join 20 s after the start', () => {
-  it.each([{ observer: true }, { zone: GWYH_VISITOR }, TOOL])(
-    'is neither late nor logged for the tool %j',
-    settings => {
-      joinLate(settings);
-      change('up', 'b');
-      change('down', 'b');
-      clock.advance(5_000);
-      expect([lines, lateJoins]).toEqual([[], []]);
-    },
-  );
-
-  it('is not reported as late once the node has stopped', () => {
-    joinLate();
-    connectivity.stop();
-    clock.advance(500);
-    expect(lateJoins).toEqual([]);
+  it.each([
+    [{}, 1],
+    [{ observer: true }, 0],
+    [{ zone: GWYH_VISITOR }, 0],
+    [TOOL, 0],
+  ])('of a node with %j is logged and raises missed %i times', async (options, count) => {
+    const lines = await joinLate(options);
+    await pass(2_500);
+    expect(lines.filter(line => line.includes('Joined cluster'))).toHaveLength(count);
+    expect(cluster.instances[1].missed).toHaveLength(count);
   });
 
   it.each([
-    ['is late until its first link', false, 8_000],
-    ['is late until then if the first link was to a visitor', true, 20_000],
-  ])('%s, which an old member may show afterwards', (_, wasVisited, apartMs) => {
-    start();
-    engine.linkedSince = clock.now() + 8_000;
-    if (wasVisited) join();
-    clock.advance(20_000);
-    join('a');
-    change('up', 'b', old());
-    clock.advance(500);
-    expect(lateJoins).toEqual([apartMs]);
+    ['a visitor has made the node ready at its start', 0, { zone: GWYH_VISITOR }],
+    ['the node first meets an instance that has just started', 20_000, {}],
+  ])('is late even if %s', async (_, startsAfterMs, options) => {
+    const seed = await cluster.start({ bind: `${SEED}:6969` });
+    cluster.isolate(seed.node);
+    await start({ peers: [SEED] });
+    cluster.network.advance(startsAfterMs);
+    await cluster.start({ peers: [HOST], ...options });
+    await pass(20_000);
+    expect(cluster.instances[1].missed).toEqual([]);
+    cluster.network.heal();
+    timeUntil(() => knows(seed, 'up'));
+    await pass(5_000);
+    expect(cluster.instances[1].missed).toHaveLength(1);
   });
 });

@@ -157,6 +157,18 @@ async function startOnDefaultNetwork(options, others) {
   };
 }
 
+const broadcast = (size = 1) => void node.broadcast(Buffer.alloc(size)).catch(() => {});
+const emit = (pattern, size = 1) => void node[INTERNALS].emitEvent(pattern, Buffer.alloc(size), undefined);
+
+/** The other node listens to broadcasts and to "news", and is in a group for "job", whose handler never ends. */
+async function startWithListener() {
+  const exit = await startOnDefaultNetwork({}, [{}]);
+  other[INTERNALS].announceInterest({}, { names: ['news'], wildcards: [] });
+  other[INTERNALS].joinGroups([{ group: 'g', pattern: 'job', wildcards: false, attempts: 1 }], () => true);
+  await pass(6_000);
+  return exit;
+}
+
 describe('a process that exits', () => {
   afterEach(() => cluster.outcome(node.close()));
 
@@ -168,6 +180,43 @@ describe('a process that exits', () => {
     expect(exit()).toEqual([]);
     void node[INTERNALS].emitToService({ service: 'absent', timeoutMs: 10 }, 'job', bytes(), undefined);
     expect(exit()).toEqual(problems);
+  });
+
+  it.each([
+    ['a broadcast', broadcast],
+    ['an event for a listener', () => emit('news')],
+  ])('warns of %s until it has left the socket, even if it is not confirmed', async (_, send) => {
+    const exit = await startWithListener();
+    cluster.isolate(other);
+    send();
+    await cluster.network.run(50);
+    expect(exit()).toEqual([]);
+    running.socket.queuedBytes = 1;
+    expect(exit()).toEqual(['with unsent']);
+    running.socket.queuedBytes = 0;
+    // The first of a turn leaves at once.
+    for (let i = 0; i < 2; i++) send();
+    expect(exit()).toEqual(['with unsent']);
+  });
+
+  it.each([
+    ['a broadcast that a full window holds back', () => broadcast(60_000)],
+    ['an event that a full window holds back', () => emit('news', 60_000)],
+    ['a job that is not finished', () => emit('job')],
+  ])('warns of %s', async (_, send) => {
+    const exit = await startWithListener();
+    cluster.isolate(other);
+    send();
+    await cluster.network.run(50);
+    expect(exit()).toEqual(['with unsent']);
+  });
+
+  it('without a link warns only once it has an unconfirmed event', async () => {
+    const exit = await startOnDefaultNetwork({ peers: ['10.9.0.2'] }, []);
+    expect(exit()).toEqual([]);
+    broadcast();
+    await pass(50);
+    expect(exit()).toEqual(['with unsent']);
   });
 
   it.each([
