@@ -107,10 +107,14 @@ describe('registered clients', () => {
   class OptionsModule {}
 
   async function serviceOf(registration) {
-    const shared = { provide: GwyhClientProxy, useValue: { forService: service => ({ service }) } };
+    const client = new GwyhClientProxy(new NodeCluster().create());
+    const forService = vi.spyOn(client, 'forService');
+    const shared = { provide: GwyhClientProxy, useValue: client };
     const imports = [{ module: class {}, providers: [shared], exports: [shared] }, OptionsModule];
     const clients = GwyhModule.registerClientsAsync([{ name: 'client', imports, ...registration }]);
-    return (await Test.createTestingModule({ imports: [clients] }).compile()).get('client').service;
+    const registered = (await Test.createTestingModule({ imports: [clients] }).compile()).get('client');
+    expect(forService).toHaveReturnedWith(registered);
+    return forService.mock.lastCall[0];
   }
 
   it.each([

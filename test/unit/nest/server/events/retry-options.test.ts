@@ -1,10 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { reportFailedAttempt } from '../../../../../lib/nest/server/events/failed-attempt.js';
 import { longerBackoff, parseRetries } from '../../../../../lib/nest/server/events/retries.js';
-import { StuckWarnings } from '../../../../../lib/nest/server/events/stuck-warnings.js';
-import { GwyhContext } from '../../../../../lib/index.js';
-import { VirtualNetwork } from '../../../../../lib/testing/index.js';
-import { throwing } from '../../servers.js';
+import { GwyhContext, GwyhRecordBuilder } from '../../../../../lib/index.js';
+import { startPair, throwing } from '../../servers.js';
 
 function createLog() {
   const lines = [];
@@ -85,37 +83,43 @@ it.each([
   );
 });
 
-function watch({ backlog = 0, hasKey = false }) {
-  const [clock, log] = [new VirtualNetwork(), createLog()];
-  const startedAt = clock.now();
-  const countRunningFor = ms => (clock.now() - startedAt >= ms ? 2 : 0);
-  const meter = { labels: { pattern: 'a', queue: 'g' }, open: 3, backlog, stuckAfterMs: 10_000, countRunningFor };
-  const node = { clock, isClosed: false };
-  const warnings = new StuckWarnings(node, log);
-  warnings.watch(meter, hasKey);
-  const countsAfter = (...steps) => steps.map(ms => (clock.advance(ms), log.lines.length));
-  return { node, meter, warnings, log, countsAfter };
+const addStuckHandler = server =>
+  server.addHandler('a', () => new Promise(() => {}), true, { queue: 'g', concurrency: 2 });
+
+/** Emits one event for each key, or without a key for `''`, to a group with two slots whose handlers never end. */
+async function startStuck(keys) {
+  const lab = await startPair(addStuckHandler, { gracePeriodMs: 0 });
+  for (const key of keys) lab.client.emit('a', key ? new GwyhRecordBuilder(1).setKey(key).build() : 1);
+  await lab.cluster.pass(500, 50);
+  const stuckAfter = async ms => {
+    await lab.cluster.pass(ms, 1_000);
+    return lab.warnings.filter(line => line.includes('GWYH_HANDLER_STUCK'));
+  };
+  return { ...lab, stuckAfter };
 }
 
 describe('two handlers that run for ever', () => {
   it.each([
-    [{ backlog: 4 }, 10],
-    [{ hasKey: true }, 60],
-  ])('with %j draw a warning after %i s, and then once a minute', (options, seconds) => {
-    const { log, countsAfter } = watch(options);
-    expect(countsAfter(seconds * 1_000 - 1, 1, 59_999, 1)).toEqual([0, 1, 1, 2]);
-    expect(log.lines[0]).toContain(
-      `"a" in queue group "g" are stuck: 2 of 3 have run for over ${seconds} s, and ${options.backlog ?? 0} events wait`,
+    ['an event that waits', ['', '', ''], 10, 1],
+    ['keys', ['x', 'y'], 60, 0],
+  ])('with %s draw a warning, and then one a minute', async (_, keys, seconds, waiting) => {
+    const { stuckAfter } = await startStuck(keys);
+    const line = expect.stringContaining(
+      `"a" in queue group "g" are stuck: 2 of 2 have run for over ${seconds} s, and ${waiting} events wait`,
     );
+    expect(await stuckAfter((seconds - 1) * 1_000)).toEqual([]);
+    expect(await stuckAfter(1_000)).toEqual([line]);
+    expect(await stuckAfter(59_000)).toEqual([line]);
+    expect(await stuckAfter(1_000)).toEqual([line, line]);
   });
 
   it.each([
-    ['nothing waits for them', ({ meter }) => (meter.backlog = 0)],
-    ['the server has stopped', ({ warnings }) => warnings.stop()],
-    ['the node has closed', ({ node }) => (node.isClosed = true)],
-  ])('draw no warning if %s', (_, change) => {
-    const lab = watch({ backlog: 1 });
-    change(lab);
-    expect(lab.countsAfter(100_000)).toEqual([0]);
+    ['nothing waits for them', ['', ''], async () => {}],
+    ['the server has closed', ['x', 'y'], ({ server }) => server.close()],
+    ['the node has closed', ['x', 'y'], ({ node }) => node.close()],
+  ])('draw no warning if %s', async (_, keys, change) => {
+    const lab = await startStuck(keys);
+    await lab.cluster.outcome(change(lab));
+    expect(await lab.stuckAfter(70_000)).toEqual([]);
   });
 });
