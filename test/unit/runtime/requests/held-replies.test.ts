@@ -44,3 +44,12 @@ it.each([
   lab.network.advance(5_000);
   expect(told).toEqual(heard.map(what => [what, 0]));
 });
+
+it('a reply waits for 2 s in a stream that has outlasted its timeout', () => {
+  const { lab, member, told } = setUp({ timeoutMs: 1_500, waitedMs: -1 });
+  member.send('reply', 1);
+  lab.network.advance(1_000);
+  member.send('reply', 1);
+  lab.network.advance(5_000);
+  expect(told.map(([, at]) => at)).toEqual([0, 3_000]);
+});

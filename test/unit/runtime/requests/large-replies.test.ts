@@ -53,13 +53,15 @@ describe('a handler with large replies', () => {
   it('also waits for its turn in the event loop', () => {
     const lab = setUp();
     lab.caller.queuedBytes = 2 * MIB;
-    lab.request();
+    for (let i = 0; i < 2; i++) lab.request();
     lab.blockLoop();
     lab.caller.queuedBytes = 0;
     lab.messaging.resumeWriters();
     expect(lab.started).toEqual([]);
     lab.freeLoop();
-    expect(lab.started).toEqual([1]);
+    lab.open[0].end();
+    lab.request();
+    expect([lab.started, lab.server.replies.waiting]).toEqual([[1, 2, 3], []]);
   });
 });
 
@@ -77,6 +79,17 @@ it.each([
   lab.caller.queuedBytes = each.own;
   lab.open[0].write(new Uint8Array(each.bytes));
   expect(lab.answers()).toEqual(each.isSent ? [] : ['failed']);
+});
+
+it.each([
+  [0, true],
+  [1, false],
+])('in a crowded queue, a stream with %i bytes queued may go on: %s', (queuedBytes, mayGoOn) => {
+  const lab = new ServerLab();
+  lab.request();
+  lab.caller.queuedBytes = queuedBytes;
+  lab.caller.otherLanesBytes = 2 * MIB;
+  expect(lab.open[0].write(new Uint8Array(1))).toBe(mayGoOn);
 });
 
 it('a stream pauses at 256 KiB, and all its writers go on when it has room', async () => {

@@ -64,11 +64,11 @@ it.each([
   expect((await calling).map(each => each.member.tags)).toEqual(Array(count).fill({ late: '' }));
 });
 
-it('no further member is asked once a result has aborted the call', async () => {
+it('no further member is asked once a result has aborted the call, and none if it was aborted before', async () => {
   const lab = new RoutingLab();
   for (const spec of [{ path: 'cut' }, {}]) lab.add(spec);
   const controller = new AbortController();
   const options = { signal: controller.signal, onResult: () => controller.abort('enough') };
-  await expect(lab.node.requestAll('job', NO_BYTES, options)).rejects.toBe('enough');
+  for (let i = 0; i < 2; i++) await expect(lab.node.requestAll('job', NO_BYTES, options)).rejects.toBe('enough');
   expect(lab.take(['request'])).toEqual([]);
 });

@@ -52,9 +52,11 @@ it('requests are confirmed every 2.5 s, once they are as old and have reached a 
 });
 
 it('a request that has not left is withdrawn without a cancellation', () => {
-  const { ask, asked } = setUp([{ stream: 'waiting' }, {}]);
+  const { lab, ask, asked } = setUp([{ stream: 'waiting' }, {}]);
   for (const cancel of [ask(), ask()]) cancel();
+  const open = lab.members.map(({ id }) => lab.messaging.reachability.healthOf(id).open);
   expect(asked(0, 'cancel')).toEqual([2]);
+  expect(open).toEqual([0, 0]);
 });
 
 it('a member whose replies report errors is avoided', () => {
@@ -109,7 +111,7 @@ describe('when a member', () => {
   });
 
   it('is down, a request that needs it has it probed once, and does not delay a shutdown', () => {
-    const { client, ask, asked } = setUp([{ state: 'down' }, { state: 'down', names: [] }]);
+    const { client, ask, asked } = setUp([{ state: 'down' }, ...Array(2).fill({ state: 'down', names: [] })]);
     const probed = [{}, {}, { member: idOf(2) }].map(options => (ask(options), asked(0, 'probe')));
     expect([probed, client.size, client.isAwaitingReply]).toEqual([[[1], [], [2]], 3, false]);
   });

@@ -36,6 +36,7 @@ describe('applications under one service name', () => {
 
   it.each([
     ['one has only added handlers', {}, { requests: 'abcd' }],
+    ['one has only added a group', { groups: { one: 'a' } }, { groups: { other: 'ab' } }],
     ['most patterns are the same', { requests: 'ay' }, { requests: 'bcdy' }],
     ['most are the same, and the first has a group', { groups: { one: 'ay' } }, { requests: 'by' }],
     ['most are the same, and the second has a group', { requests: 'by' }, { groups: { one: 'ay' } }],
@@ -71,7 +72,7 @@ describe('a pattern that several services answer', () => {
     const patterns = Array.from({ length: 40 }, (_, i) => `job${i}`);
     for (const service of ['users', 'users', 'billing', 'users']) {
       lab.add({ service, names: patterns.map(pattern => `nest\0${pattern}`) });
-      for (const pattern of patterns) send(lab, pattern);
+      for (const pattern of patterns.slice(0, lab.members.length === 3 ? 1 : 40)) send(lab, pattern);
     }
     expect([lab.logs.length, new Set(lab.logs).size]).toEqual([32, 32]);
     expect(lab.logs[0]).toContain('answer "job0", and send() may reach any of them: "billing", "users".');

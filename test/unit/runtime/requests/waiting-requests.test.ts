@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { watch } from '../../../support/nodes/wired-node.js';
-import { ServerLab } from './server-lab.js';
+import { INTERNAL, ServerLab } from './server-lab.js';
 
 const times = (length, create) => Array.from({ length }, create);
 const HANGING = { handle: () => new Promise(() => {}) };
@@ -21,6 +21,7 @@ it('requests take free slots in order, and are counted while they wait', async (
   for (const id of [3, 1]) lab.caller.send('cancel', id);
   await resolve();
   expect([lab.started, count, lab.server.waiting.shed]).toEqual([[1, 2, 4], 1, 1]);
+  expect(lab.server.waiting.list()).toHaveLength(1);
 });
 
 it('thousands of synchronous handlers that have waited run one after the other, not inside each other', () => {
@@ -29,6 +30,15 @@ it('thousands of synchronous handlers that have waited run one after the other, 
   times(2_000, () => lab.request());
   lab.freeLoop();
   expect([lab.open.length, lab.answers()]).toEqual([2_000, []]);
+});
+
+it("a slow handler makes the next request wait for the event loop, unless it is the library's own", () => {
+  const areOpen = [{}, INTERNAL].map(options => {
+    const lab = new ServerLab({ ...options, handle: () => lab.network.advance(30) });
+    lab.request();
+    return lab.parts.handlerScheduler.isOpen;
+  });
+  expect(areOpen).toEqual([false, true]);
 });
 
 describe('while the event loop is busy', () => {
@@ -127,5 +137,6 @@ it('stuck handlers are reported once a minute while requests wait for their slot
   expect([countAfter(0), countAfter(30_000)]).toEqual([1, 1]);
   lab.request();
   expect([countAfter(29_000), countAfter(2_000), countAfter(120_000)]).toEqual([1, 2, 2]);
+  expect(lab.node.statistics().patterns).toMatchObject([{ stuck: 2 }]);
   expect(lab.logs[0]).toMatch(/"job" are stuck: all 2 still run.* 1 requests wait.*GWYH_HANDLER_STUCK/);
 });

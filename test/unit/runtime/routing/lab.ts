@@ -22,7 +22,9 @@ class Member {
   handling;
   /** A message to it stays unsent if this is `waiting`, and is partly sent if this is `writing`. */
   stream = 'written';
+  /** What is queued for it: in whichever lane the node asks about, and in the others. */
   queuedBytes = 0;
+  otherLanesBytes = 0;
   hasStream = true;
   isCongested = false;
   isRelayed = false;
@@ -195,9 +197,9 @@ export class RoutingLab {
     });
     override(this.engine.unicast, {
       get queuedBytes() {
-        return members.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
+        return members.reduce((sum, { id }) => sum + this.queuedFor(id), 0);
       },
-      queuedFor: id => memberOf(id).queuedBytes,
+      queuedFor: id => memberOf(id).queuedBytes + memberOf(id).otherLanesBytes,
       queuedInLane: id => memberOf(id)?.queuedBytes ?? 0,
       busySince: id => (memberOf(id).queuedBytes > 0 ? 0 : Infinity),
       withdraw: (_id, { state }) => state === 'waiting',

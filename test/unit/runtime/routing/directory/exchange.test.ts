@@ -10,11 +10,12 @@ describe('a profile that arrives', () => {
     const { lab, directory, learn } = setUp();
     const reports = [];
     watch(lab.messaging.events, 'profileChanged', id => reports.push(id));
+    directory.onProfile = () => reports.push('new');
     lab.node.on('tags', ({ tags }) => reports.push(tags));
     learn(1, 2);
     for (const version of [2, 1, 3]) learn(1, version, { tags: { a: String(version) } });
     for (const author of [0, 9]) learn(author, 5, { from: 1 });
-    expect([reports, directory.nameOf(idOf(0)).service]).toEqual([[idOf(1), idOf(1), { a: '3' }], 'own']);
+    expect([reports, directory.nameOf(idOf(0)).service]).toEqual([['new', idOf(1), 'new', idOf(1), { a: '3' }], 'own']);
   });
 
   it('is announced once to the neighbours that may lack it', () => {

@@ -19,6 +19,12 @@ it.each([
   expect([join.phase(now), join.isJoining(now), join.knowsAllMembers(now)]).toEqual(expected);
 });
 
+it('a node that expects no member has joined at once', () => {
+  const { lab, join } = setUp(0);
+  lab.engine.setSeeds(0, []);
+  expect(join.phase(0)).toBe('joined');
+});
+
 it('a join has failed after 15 s without any member', () => {
   const [alone, accompanied] = [0, 1].map(count => setUp(count).join);
   expect([alone.hasFailed(14_999), alone.hasFailed(15_000), accompanied.hasFailed(15_000)]).toEqual([
