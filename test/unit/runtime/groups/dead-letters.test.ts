@@ -2,11 +2,10 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { decodeDeadLetter, encodeDeadLetter } from '../../../../lib/runtime/groups/base/dead-letter-messages.js';
 import { encodeFailure } from '../../../../lib/runtime/messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
-import { encode, GroupLab, ONCE, takeEvents, takeKinds } from './group-lab.js';
+import { encode, ERROR, GroupLab, ONCE, takeEvents, takeKinds } from './group-lab.js';
 import { times, TOOL } from '../node-lab.js';
 
 const ORIGIN = { id: 'a'.repeat(32), zone: 'ap' };
-const ERROR = { name: 'TypeError', message: 'No.' };
 const HEIR = { names: null, handling: { heir: true } };
 let lab, worker, sequence;
 
@@ -17,11 +16,7 @@ function start(options) {
 }
 beforeEach(() => start());
 
-function adopt(header, more) {
-  const message = { sequence: ++sequence, group: 'g', attempt: 1, pattern: 'a', payload: NO_BYTES, ...more };
-  lab.owner.adoptOffered({ ...message, header: { origin: ORIGIN, ...header } });
-  lab.pass(0);
-}
+const adopt = (header, more) => lab.adopt({ origin: ORIGIN, ...header }, { sequence: ++sequence, ...more });
 
 /** An adopted event of the service "cron" fails. */
 function fail(header, bytes = 0) {

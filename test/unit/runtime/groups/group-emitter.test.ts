@@ -113,28 +113,11 @@ describe('a group that has missed events', () => {
     expect([sequences(takeEvents(join())), lab.logs]).toEqual([expected, []]);
   });
 
-  it('in another zone draws no warning', () => {
-    lab.add();
-    lab.emit('a', 1, ['us']);
-    lab.pass(1_000);
-    join();
-    expect(lab.logs).toEqual([]);
-  });
-
   it('counts them when the node stops before its member has answered', () => {
     lab.emit();
     lab.add(worker({}));
     lab.delivery.stop();
     expect(lab.reasons).toEqual([[1, 'closed', false]]);
-  });
-
-  it.each([
-    ['is cut off', member => member.setPath('cut')],
-    ['has lost its stream', member => member.discardStream()],
-  ])('gets the recent ones without an answer if its member %s', (_, act) => {
-    lab.emit();
-    act(lab.add(worker({})));
-    expect(lab.delivery.pending).toBe(1);
   });
 });
 

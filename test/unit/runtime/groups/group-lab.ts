@@ -21,6 +21,10 @@ export const RETRYING = worker({ adopts: true, attempts });
 export const NOT_ADOPTING = worker({});
 export const NOT_ADOPTING_RETRYING = worker({ attempts });
 
+export const ORIGIN = { id: 'a'.repeat(32), zone: 'eu' };
+export const KEYED = { payload: encodeEvent('a', 0, { [ORDERING_KEY_HEADER]: 'k' }) };
+export const ERROR = { name: 'TypeError', message: 'No.' };
+
 export const sequences = messages => messages.map(({ sequence }) => sequence);
 
 /** Removes and returns the events that a member was sent to run. */
@@ -128,6 +132,23 @@ export class GroupLab extends Lab {
       undefined,
       this.time,
     );
+  }
+
+  /** A member sends this node an event to run. Returns the last one that the handlers were given. */
+  hold(from, id, more) {
+    from.send(more?.header ? 'groupEventWithHeader' : 'groupEvent', id, encode(id, more));
+    return this.held.at(-1);
+  }
+
+  /** Makes this node the owner of another emitter's event. */
+  adopt(header, more) {
+    const message = { sequence: 9, group: 'g', attempt: 1, pattern: 'a', payload: NO_BYTES, ...more };
+    this.owner.adoptOffered({ ...message, header: { origin: ORIGIN, ...header } });
+    this.pass(0);
+  }
+
+  markWaiting(member, events) {
+    this.answer(member, events, 'groupWaiting', encodeNumber(1));
   }
 
   answer(member, messages, name, body) {

@@ -1,17 +1,18 @@
 import { expect, it } from 'vitest';
 import { handlerName, Kind } from '../../../../lib/runtime/messaging/messages.js';
 import { isWindowReport, RequestWindows, WindowReports } from '../../../../lib/runtime/requests/request-window.js';
+import { idOf, RoutingLab } from '../routing/lab.js';
 
 const KIB = 1_024;
 const JOB = handlerName('', 'job');
 
 /** Returns a function that counts a waiting request, and gives the rooms that were reported for it. */
 function createReplica() {
-  const sent = [];
-  const reports = new WindowReports({ send: (_to, kind, id, body) => isWindowReport(kind, id) && sent.push(body) });
-  return (kib, change, { mayLimit = true, caller = 'a', name = JOB } = {}) => {
-    reports.count(caller, name, kib * KIB, change, mayLimit);
-    const rooms = sent.splice(0).map(body => Buffer.from(body.subarray(name.prefix.length)));
+  const lab = new RoutingLab();
+  const reports = new WindowReports(lab.messaging.messenger);
+  return (kib, change, { mayLimit = true, caller = 1, name = JOB } = {}) => {
+    reports.count(idOf(caller), name, kib * KIB, change, mayLimit);
+    const rooms = lab.take(['busy']).map(({ body }) => Buffer.from(body.subarray(name.prefix.length)));
     return rooms.map(room => (room.length > 0 ? room.readUInt32BE() / KIB : 'lifted'));
   };
 }
@@ -34,7 +35,7 @@ it('a replica reports its room from when 256 KiB wait until nothing does', () =>
 
 it('each caller has a window for each handler', () => {
   const count = createReplica();
-  const others = [{}, { caller: 'b' }, { name: handlerName('', 'other') }];
+  const others = [{}, { caller: 2 }, { name: handlerName('', 'other') }];
   expect(others.flatMap(options => count(200, 1, options))).toEqual([]);
 });
 

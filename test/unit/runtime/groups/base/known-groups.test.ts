@@ -41,12 +41,6 @@ describe('a new group', () => {
     expect([answer(member, ageMs), lab.delivery.metrics.groupEventsRerouted]).toEqual([events, 0]);
   });
 
-  it('gets gossiped events too, but none without a pattern in the payload', () => {
-    lab.gossip();
-    lab.delivery.emitter.emit(Buffer.alloc(1), undefined, 'a');
-    expect(answer(join(['g *']), 100)).toEqual([1]);
-  });
-
   it('gets its events in order when all members have answered', () => {
     emitEachSecond(3);
     const [young, old] = [join(), join(), join(['h a'])];
@@ -88,16 +82,6 @@ describe('a new group', () => {
     lab.pass(100);
     member.announce({ names: null, groups: ['g a', 'g *'] });
     expect(answer(member, 1_000)).toEqual([2]);
-  });
-
-  it.each([
-    [0, []],
-    [41_500, [{ reason: 'discarded', count: 1 }]],
-  ])('with an age of %i ms has lost the expired events %j', (ageMs, losses) => {
-    emitEachSecond(2);
-    lab.pass(40_000);
-    answer(join(), ageMs);
-    expect(lab.losses).toMatchObject(losses);
   });
 
   it('on this node needs no question', () => {

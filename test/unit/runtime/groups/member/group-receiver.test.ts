@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { encodeGroupMessage } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
-import { GroupLab } from '../group-lab.js';
+import { GroupLab, takeKinds } from '../group-lab.js';
 
 let lab, emitter, events, leave;
 beforeEach(() => {
@@ -14,8 +14,7 @@ beforeEach(() => {
 
 const send = (id, more, from = emitter) =>
   from.send('groupEvent', id, encodeGroupMessage({ sequence: id, group: 'g', pattern: 'a', payload: [], ...more }));
-const answers = (to = emitter) =>
-  to.inbox.splice(0).map(({ kind }) => Object.keys(Kind).find(name => Kind[name] === kind));
+const answers = (to = emitter) => takeKinds(to);
 
 describe('an event', () => {
   it.each([false, true])('runs once, and its outcome is reported once (failed: %s)', hasFailed => {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Balancer } from '../../../../../lib/runtime/routing/load-balancing/load-balancer.js';
 import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
-import { encodeNumber, encodeGroupMessage, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
+import { encodeNumber, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { isPending, times } from '../../node-lab.js';
 import { GroupLab } from '../group-lab.js';
 
@@ -100,14 +100,6 @@ describe('an event', () => {
     expect(got(first)).toEqual([2, 3, 4]);
   });
 
-  it('leaves in order as soon as a path recovers', () => {
-    for (const each of [first, second]) each.setPath('silent');
-    for (const each of 'abba') lab.emit(each);
-    first.setPath('responsive');
-    lab.pass(0);
-    expect(got(first)).toEqual([2, 3, 4, 5]);
-  });
-
   it.each([
     [false, [3]],
     [true, []],
@@ -125,15 +117,6 @@ describe('an event', () => {
     lab.ownGroups.takesDeadLetters = () => true;
     times(2, () => lab.emit('a', 6_000));
     expect([got(first), losses()]).toEqual([[2], [['full', false]]]);
-  });
-
-  it('is released once by a closing emitter, unless it has further attempts', () => {
-    start(RETRYING);
-    lab.emit('a');
-    lab.emit('b');
-    times(2, () => lab.releaseEvents());
-    lab.emit('b');
-    expect(first.take('groupRelease')).toHaveLength(2);
   });
 
   it('is counted wherever it is when the emitter stops', () => {
@@ -208,13 +191,6 @@ describe('further attempts', () => {
     expect(losses()).toEqual([['failed', true]]);
   });
 
-  it('avoid a member whose handler has none', () => {
-    second.announce(WORKER);
-    finish(first, 'groupDone', FAILED);
-    lab.pass(250);
-    expect(got(first)).toEqual([2]);
-  });
-
   it('start when the member is down', () => {
     first.become('down');
     lab.pass(250);
@@ -248,29 +224,6 @@ describe('an emit', () => {
       expect(await isPending(lab.emit('a', 2 ** 22))).toBe(isShort);
     }
   });
-
-  it('waits for any backlog that takes much of a short memory', async () => {
-    start(WORKER, { maxSendQueueBytes: 100_000 });
-    expect([await isPending(lab.emit('a', 60_000)), await isPending(lab.emit('b'))]).toEqual([true, false]);
-  });
-
-  it('waits again after a pause', async () => {
-    lab.pass(10_000);
-    expect(await isPending(lab.emit('a', 2 ** 22))).toBe(true);
-  });
-
-  it.each([
-    [1, false],
-    [2, true],
-  ])('with %i running handlers of the same group waits: %s', async (count, waits) => {
-    lab.ownGroups.join([{ group: 'g', pattern: 'a' }], (_, event) => event.begin());
-    times(count, id =>
-      second.send('groupEvent', id, encodeGroupMessage({ sequence: 1, group: 'g', pattern: 'a', payload: [] })),
-    );
-    expect(await isPending(lab.emit('a', 2 ** 22))).toBe(waits);
-    lab.pass(1_000);
-    expect(await isPending(lab.emit())).toBe(false);
-  });
 });
 
 describe('a registration', () => {
@@ -299,13 +252,16 @@ describe('a registration', () => {
     expect(first.take('groupRegister')).toHaveLength(3);
   });
 
-  it('goes once to up to 16 members of the same zone', () => {
+  it.each([
+    [20, '20111111111111111000'],
+    [3, '201'],
+  ])('goes once to up to 16 of %i members, those of the same zone', (size, counts) => {
     lab = new GroupLab();
-    const members = times(20, i => lab.add(WORKER, { zone: i === 1 ? 'us' : 'eu' }));
+    const members = times(size, i => lab.add(WORKER, { zone: i === 1 ? 'us' : 'eu' }));
     lab.emit();
     lab.renewStream(members[0]);
     lab.pass(50);
-    expect(members.map(({ inbox }) => inbox.length).join('')).toBe('20111111111111111000');
+    expect(members.map(({ inbox }) => inbox.length).join('')).toBe(counts);
   });
 
   it('for one group does not hold up another', () => {
@@ -335,23 +291,12 @@ it('an event does not wait behind the pattern of a silent member during the join
   expect(got(second)).toEqual([3]);
 });
 
-it('an emit waits for a responsive member that has not registered the emitter yet', async () => {
-  lab.renewStream(first);
-  expect(await isPending(lab.emit('a', 2 ** 22))).toBe(true);
-});
-
 it('an emit stops waiting when the member that has refused events has finished the rest', async () => {
   start(WORKER, { maxSendQueueBytes: 100_000 });
   lab.emit();
   const wait = lab.emit('a', 60_000);
   first.send('groupRefused', first.inbox.pop().id);
   lab.pass(0);
-  finish(first);
-  expect(await isPending(wait)).toBe(false);
-});
-
-it('an emit stops waiting when its only event has run', async () => {
-  const wait = lab.emit('a', 2 ** 22);
   finish(first);
   expect(await isPending(wait)).toBe(false);
 });

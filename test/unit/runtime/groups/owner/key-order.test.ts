@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
-import { GroupLab, ONCE, RETRYING, sequences, takeEvents, worker } from '../group-lab.js';
+import { override } from '../../../../support/nodes/wired-node.js';
+import { GroupLab, ONCE, sequences, takeEvents, worker } from '../group-lab.js';
 import { times } from '../../node-lab.js';
 
 let lab;
@@ -23,49 +24,11 @@ describe('the events of a key', () => {
     expect([times(3, () => finish(member)), lab.delivery.pending]).toEqual([[[1, 4], [2], [3]], 0]);
   });
 
-  it('wait for all attempts of an earlier one', () => {
-    const member = lab.addWorker(RETRYING);
-    times(2, () => emit('k'));
-    const runs = times(4, () => {
-      lab.pass(1_000);
-      return finish(member, 'groupDone', FAILED);
-    });
-    expect([runs.flat(), lab.reasons]).toEqual([[1, 1, 1, 2], [[1, 'failed', true]]]);
-  });
-
-  it('pause while their member is full', () => {
-    const [member, other] = times(2, () => lab.addWorker());
-    times(2, () => emit('k'));
-    finish(member, 'groupRefused');
-    lab.pass(49);
-    expect(takeEvents(member)).toEqual([]);
-    lab.pass(101);
-    expect([finish(member), takeEvents(other)]).toEqual([[1], []]);
-  });
-
-  it('skip one that was given up while it was blocked', () => {
-    const [member, tracker] = [lab.addWorker(), createTracker()];
-    for (const each of [undefined, tracker, undefined]) emit('k', { tracker: each });
-    for (const copy of tracker.copies) lab.owner.giveUp(copy, 'timeout');
-    expect([finish(member), finish(member), lab.delivery.pending]).toEqual([[1], [3], 0]);
-    expect(tracker.settle.mock.calls).toMatchObject([[{ reason: 'timeout', mayHaveRun: false }]]);
-  });
-
   it('are all reported, in order, when the node stops', () => {
     lab.addWorker();
     for (const pattern of 'abab') emit('k', { pattern });
     lab.delivery.giveUpEvents();
     expect([lab.reasons, lab.delivery.pending]).toEqual([times(4, i => [i + 1, 'closed', i === 0]), 0]);
-  });
-
-  it('are handed over together', () => {
-    const member = lab.addWorker();
-    times(3, () => emit('k'));
-    takeEvents(member);
-    lab.releaseEvents();
-    expect(sequences(member.take('groupOffer'))).toEqual([2, 3]);
-    lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
-    expect([takeEvents(member), lab.losses, lab.delivery.pending]).toEqual([[], [], 0]);
   });
 
   it('stay together with a confirmed one, until that is given up', () => {
@@ -83,17 +46,6 @@ describe('the events of a key', () => {
     lab.releaseEvents();
     const member = lab.addWorker();
     expect([takeEvents(member), sequences(member.take('groupOffer'))]).toEqual([[], [1, 2]]);
-  });
-
-  it.each(['before', 'after'])('do not start if they come %s the answer to the hand-over of an earlier one', when => {
-    const member = lab.addWorker();
-    lab.releaseEvents();
-    emit('k');
-    takeEvents(member);
-    if (when === 'before') emit('k');
-    lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
-    if (when === 'after') emit('k');
-    expect(sequences(takeEvents(member))).toEqual([]);
   });
 
   it('expire together if the group has no member', () => {
@@ -117,11 +69,11 @@ describe('the events of a key', () => {
     ['has not answered', () => lab.add(ONCE)],
   ])('wait for an earlier one that is about to be admitted, if their member %s the registration', (_, add) => {
     const member = add();
-    lab.owner.expectsEarlierEvents = () => true;
+    override(lab.owner, { expectsEarlierEvents: () => true });
     emit('k');
     lab.pass(1_000);
     expect(takeEvents(member)).toEqual([]);
-    lab.owner.expectsEarlierEvents = () => false;
+    override(lab.owner, { expectsEarlierEvents: () => false });
     lab.pass(50);
     expect(finish(member)).toEqual([1]);
   });

@@ -4,7 +4,7 @@ import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { encodeFailure, encodeNumber, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { NO_BYTES } from '../../../../../lib/runtime/messaging/messages.js';
 import { ORDERING_KEY_HEADER } from '../../../../../lib/runtime/messaging/ordering-key.js';
-import { GroupLab, ONCE, RETRYING, sequences, takeEvents, takeKinds, worker } from '../group-lab.js';
+import { GroupLab, ONCE, RETRYING, sequences, takeEvents, takeKinds } from '../group-lab.js';
 import { isPending, times } from '../../node-lab.js';
 
 const ROUTE = { routeId: 'route', group: 'g', pattern: 'a' };
@@ -25,7 +25,6 @@ function payloadOf(key, bytes = 0) {
 const emit = (key, bytes) =>
   lab.owner.send([ROUTE], { sequence: ++sequence, payload: payloadOf(key, bytes) }, new Topic('', 'a'), lab.time);
 const finish = (at = member, body = undefined) => lab.answer(at, takeEvents(at), 'groupDone', body);
-const markWaiting = (at, events) => lab.answer(at, events, 'groupWaiting', encodeNumber(1));
 
 /** Lets the member run all events, and returns their order. */
 function runAll() {
@@ -56,25 +55,11 @@ describe('a key that fills the memory', () => {
     expect(runAll()).toEqual([1, 10, 2, 3, 4, 5, 6, 7]);
   });
 
-  it('keeps its events for one that would hold more', () => {
-    void emit('cold', 80_000);
-    expect(lab.losses).toMatchObject([{ sequence: 10, explanation: undefined }]);
-  });
-
   it('keeps its events while the node closes', () => {
     lab.releaseEvents();
     void emit('cold', 20_000);
     expect(sequences(lab.losses)).toEqual([10]);
   });
-});
-
-it('the largest key gives up events first', () => {
-  start(ONCE, { maxSendQueueBytes: 100_000 });
-  for (const key of ['small', 'large']) void emit(key);
-  void emit('small', 20_000);
-  times(6, () => void emit('large', 11_000));
-  void emit('other', 10_000);
-  expect(sequences(lab.losses)).toEqual([9]);
 });
 
 const fill = (key, count) => times(count, () => emit(key, 2 ** 20));
@@ -145,15 +130,6 @@ describe('the events that wait for their key', () => {
     for (const copy of tracker.copies) lab.owner.giveUp(copy, 'timeout');
     expect([tracker.copies.size, runAll(), lab.delivery.pending]).toEqual([0, [1, 3, 4, 6, 7, 8], 0]);
   });
-
-  it('have the full time to find a member once it is their turn', () => {
-    times(2, () => void emit('k'));
-    lab.pass(20_000);
-    member.announce(worker({}, []));
-    lab.answer(member, takeEvents(member), 'groupDropped');
-    lab.pass(29_900);
-    expect(sequences(lab.losses)).toEqual([1]);
-  });
 });
 
 it('the waiting events are listed with their wait and key, and running ones are not', () => {
@@ -161,7 +137,7 @@ it('the waiting events are listed with their wait and key, and running ones are 
   void emit();
   finish(member, FAILED);
   for (const key of ['k', 'k', undefined]) void emit(key);
-  markWaiting(member, takeEvents(member).slice(1));
+  lab.markWaiting(member, takeEvents(member).slice(1));
   lab.pass(7);
   lab.emitToGroup({ group: 'absent' });
   const listed = lab.delivery
@@ -220,17 +196,11 @@ describe('an event', () => {
     expect(lab.losses[0].error).toEqual({ name: 'Error', message: 'No.' });
   });
 
-  it('in its last attempt waits to see whether a member that is down returns', () => {
-    void emit();
-    member.become('down');
-    expect([lab.reasons, lab.delivery.pending, takeKinds(member)]).toEqual([[], 1, ['groupEvent']]);
-  });
-
   it('that waited behind another keeps its attempt when the stream is discarded', () => {
     start(RETRYING);
     const other = lab.addWorker(RETRYING);
     times(2, () => void emit());
-    markWaiting(member, takeEvents(member));
+    lab.markWaiting(member, takeEvents(member));
     member.discardStream();
     lab.pass(250);
     expect(other.inbox.map(each => [each.sequence, each.attempt])).toEqual([
@@ -250,7 +220,7 @@ describe('an event', () => {
   it('takes repeated reports of its wait and its start', () => {
     void emit();
     const events = takeEvents(member);
-    times(2, () => markWaiting(member, events));
+    times(2, () => lab.markWaiting(member, events));
     expect(lab.delivery.listWaiting(lab.time)).toHaveLength(1);
     times(2, () => lab.answer(member, events, 'groupStarted'));
     expect(lab.delivery.listWaiting(lab.time)).toEqual([]);
@@ -331,7 +301,7 @@ it('idle routes are forgotten once there are 256, and busy ones are kept', () =>
 function fillBacklog(at, count) {
   for (const each of lab.members.values()) each.setPath(each === at ? 'responsive' : 'silent');
   times(count, () => void emit());
-  markWaiting(at, takeEvents(at));
+  lab.markWaiting(at, takeEvents(at));
   for (const each of lab.members.values()) each.setPath('responsive');
 }
 

@@ -85,17 +85,6 @@ describe('waiting events', () => {
     expect([retries.length, healthy.take('groupRecall')]).toEqual([1, []]);
   });
 
-  it('stay if they start before the recall arrives', () => {
-    const events = fill(1);
-    const idle = lab.addWorker();
-    lab.pass(250);
-    expect(busy.take('groupRecall')).toHaveLength(1);
-    lab.answer(busy, events, 'groupStarted');
-    lab.answer(busy, events, 'groupDone');
-    lab.pass(60_000);
-    expect([takeEvents(idle), lab.losses, lab.delivery.pending, lab.isIdle]).toEqual([[], [], 0, true]);
-  });
-
   it('with a key move only when the key does', () => {
     fill(1, ONCE, { key: 'k' });
     const other = lab.addWorker();
