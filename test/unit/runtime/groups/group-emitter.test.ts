@@ -78,10 +78,9 @@ describe('an expected group', () => {
   });
 
   it('that is named after the first events gets the earlier ones like any new group, and none twice', () => {
-    const listener = lab.add();
+    lab.add();
     lab.emit();
     lab.pass(1_000);
-    listener.confirm(1);
     expectGroups({});
     lab.emit();
     lab.pass(1_000);
