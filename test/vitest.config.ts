@@ -28,8 +28,8 @@ export const COMPILED_LIBRARY = {
   server: { deps: { external: [startsWith(COMPILED)] } },
 };
 
-/** The workers already use every core. */
-const NO_GC_THREADS = { execArgv: ['--single-threaded-gc'] };
+/** The workers already use every core, and most of their code runs too briefly to repay V8's last compiler. */
+const SHORT_TESTS = { execArgv: ['--single-threaded-gc', '--no-opt', '--min-semi-space-size=32', ...heapFlags(1_000)] };
 
 /** How long a computation takes depends on the machine, and fails no test. */
 const UNTIMED = { testTimeout: 0, hookTimeout: 0 };
@@ -68,7 +68,7 @@ export function configOf(folders: string[], settings = {}) {
 export default defineConfig(({ mode }) => {
   const library = mode === 'compiled' ? COMPILED_LIBRARY : {};
   const projects = {
-    quick: configOf(['unit', 'smoke', 'repository', 'programs', 'support'], { ...NO_GC_THREADS, ...library }),
+    quick: configOf(['unit', 'smoke', 'repository', 'programs', 'support'], { ...SHORT_TESTS, ...library }),
     slow: configOf(['slow'], { ...UNTIMED, ...library, maxWorkers: 1 }),
     simulation: configOf(['simulation'], { ...UNTIMED, ...FAST_SIMULATIONS }),
     integration: configOf(['integration'], { ...REAL_TIME, ...library }),
