@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { startService } from '../../simulation/flow/busy-service.js';
+import { startService } from './busy-service.js';
 import { upTo } from '../../support/nodes/computing-cluster.js';
 import { bytes } from '../../support/nodes/node-cluster.js';
 

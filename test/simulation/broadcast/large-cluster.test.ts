@@ -1,6 +1,6 @@
 // Enough members for events to be gossiped, and for most pairs to have no link.
 import { beforeAll, expect, it } from 'vitest';
-import { numbers, startServer } from '../../simulation/groups/servers.js';
+import { numbers, startServer } from '../groups/servers.js';
 import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const LATENCY_MS = 5;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhModule, GwyhNode, GwyhRecordBuilder } from '../../../lib/index.js';
 import { internalsOf } from '../../../lib/runtime/node-internals.js';
-import { createAppCluster, on, startApp } from '../../simulation/delivery/applications.js';
-import { numbers } from '../../simulation/groups/servers.js';
+import { createAppCluster, on, startApp } from './applications.js';
+import { numbers } from '../groups/servers.js';
 import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 
 describe.each(['announceEnd', 'endGracePeriod'])('an instance that lives on after %s()', step => {
