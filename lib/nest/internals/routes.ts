@@ -20,5 +20,6 @@ export function routesWithOwnResponse(modules: ModulesContainer): Route[] {
 function sendsOwnResponse({ controller, name }: Route): boolean {
   if (!Reflect.hasMetadata(PATH_METADATA, controller.prototype[name])) return false;
   const parameters = Object.keys(Reflect.getMetadata(ROUTE_ARGS_METADATA, controller, name) ?? {});
-  return parameters.some(key => [RouteParamtypes.RESPONSE, RouteParamtypes.NEXT].includes(Number.parseInt(key, 10)));
+  // A custom decorator has a random id in place of the type.
+  return parameters.some(key => [RouteParamtypes.RESPONSE, RouteParamtypes.NEXT].includes(Number(key.split(':')[0])));
 }

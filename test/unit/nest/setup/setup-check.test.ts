@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import { CacheModule } from '@nestjs/cache-manager';
-import { Controller, Get, Next, Res, Scope } from '@nestjs/common';
+import { Controller, createParamDecorator, Get, Next, Res, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -174,6 +174,21 @@ describe.each([
       expect(await outcomeOf({ controllers: [Overridden] })).toMatch(
         ': Overridden.passthrough(), Overridden.next(). A',
       );
+    });
+
+    it("may be cached if it takes a parameter of the application's own", async () => {
+      // Nest gives each such decorator a random id. One in twenty begins as those of @Res() and @Next() do.
+      const controllers = Array.from({ length: 500 }, () => {
+        const CurrentUser = createParamDecorator(() => 'ada');
+        @Controller()
+        class Orders {
+          @Get()
+          @GwyhCached({ key: user => `orders:${user}` })
+          async list(@CurrentUser() _user: string) {}
+        }
+        return Orders;
+      });
+      expect((await start({ controllers })).codes).toEqual([]);
     });
   });
 });
