@@ -37,13 +37,13 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   GWYH_HANDLER_OPTION_MISSPELLED: {
     cause:
       "A handler has an option whose name resembles one of this transport's, such as `queue`. This fails the " +
-      'start, unless the handler may belong to another transport of the application.',
+      'start, unless the handler may belong to another transport, as in a script.',
     remedy: 'Correct the name.',
   },
   GWYH_HANDLER_OPTION_INVALID: {
     cause:
       'A handler has an invalid value for `concurrency` or a retry option. This fails the start, unless the handler ' +
-      'may belong to another transport of the application.',
+      'may belong to another transport, as in a script.',
     remedy: 'Use a value that the message allows.',
   },
   GWYH_HANDLER_RETRIES_IGNORED: {
@@ -56,8 +56,8 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   },
   GWYH_HANDLER_ATTEMPTS_DIFFER: {
     cause:
-      'Handlers for the same pattern and queue group have different `attempts`. This fails the start, because the ' +
-      'lowest value would apply to all of them.',
+      'Handlers for the same pattern and queue group have different `attempts`. This can fail the start, because ' +
+      'the lowest value would apply to all.',
     remedy: 'Give each handler its own queue group, or use the same value.',
   },
   GWYH_HANDLER_STUCK: {

@@ -4,6 +4,7 @@ import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-con
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
 import { ClientProxy, EventPattern, MessagePattern, NestMicroservice, Server, Transport } from '@nestjs/microservices';
 import { RpcExceptionsHandler } from '@nestjs/microservices/exceptions/rpc-exceptions-handler.js';
+import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
@@ -195,6 +196,25 @@ describe.each([
     expect((await start({}, { controllers }, hybrid)).logger.of('warn')).toEqual([expect.stringContaining(code)]);
     const bound = extrasList.map(extras => handler(EventPattern('a', GWYH_TRANSPORT, extras), () => undefined));
     await expect(start({}, { controllers: bound }, hybrid)).rejects.toThrow(code);
+  });
+
+  it.each([
+    ['script', context],
+    ['test', async root => (await Test.createTestingModule({ imports: [root] }).compile()).createNestApplication()],
+  ])('is only a warning in a %s, which does not connect the transports of main.ts', async (_name, create) => {
+    const logger = new MemoryLogger();
+    const imports = [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], logger })];
+    const app = await create(moduleOf({ imports, controllers }));
+    onTestFinished(() => app.close());
+    await app.init();
+    expect(logger.of('warn')).toEqual([expect.stringContaining(code)]);
+  });
+
+  it('fails the start of an HTTP application without another transport', async () => {
+    const imports = [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [] })];
+    const app = await NestFactory.create(moduleOf({ imports, controllers }), QUIET);
+    onTestFinished(() => app.close());
+    await expect(app.init()).rejects.toThrow(code);
   });
 });
 
