@@ -2,8 +2,7 @@ import { createHash } from 'node:crypto';
 import { Keyring, passphraseSalt, sodium } from '../../engine/index.js';
 import { consoleLogger, GwyhOptionsError, type Log, REDACTED } from '../../shared/index.js';
 
-export const KEY_FIX =
-  'Make a key with "npx nestjs-gwyh keygen", or use "hex:" with the output of "openssl rand -hex 32".';
+export const KEY_FIX = 'Make a key with "nestjs-gwyh keygen", or use "hex:" with the output of "openssl rand -hex 32".';
 
 const RAW_KEY_BYTES = 32;
 

@@ -28,6 +28,11 @@ describe('with NODE_ENV=production', () => {
     await expect(app.init()).rejects.toThrow(/no key is set.*GWYH_KEYS.*keygen/);
   });
 
+  it('the error does not advise npx, which may download another package of this name', async () => {
+    vi.stubEnv('NODE_ENV', 'production');
+    await expect(createNode(alone).start()).rejects.toThrow('Make a key with "nestjs-gwyh keygen"');
+  });
+
   it('a node starts with a key, or on a virtual network', async () => {
     vi.stubEnv('NODE_ENV', 'production');
     const nodes = [
