@@ -1,4 +1,4 @@
-import { type GwyhEngine, put, Timer } from '../../engine/index.js';
+import { type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js';
 import { GwyhClosedError, GwyhNotReadyError } from '../../shared/index.js';
 import { hasFakeTimers, isTestWorker } from '../config/test-worker.js';
 import type { EarlyEvent, JoinWait } from '../events/emitter.js';
@@ -155,7 +155,10 @@ export class FirstSends implements JoinWait {
     const isUnconfirmed = engine.unconfirmedMessages > 0 && engine.settledSequence < arrival.handOver.sequence;
     if (isUnconfirmed) engine.requestConfirmations(now);
     const lacksReceivers = groups.fetchMissingGroups(now) || services.hasEventsToReview;
-    const lacksAnswers = groupSender.registrations.isAwaited(now) || awaitsSession(engine);
+    const { reachability } = messaging;
+    // A process that has ended without a leave, as the previous script may have, stays a member for seconds.
+    const hasEnded = (id: NodeId): boolean => reachability.hasClosedPort(id) || reachability.pathOf(id) === 'lost';
+    const lacksAnswers = groupSender.registrations.isAwaited(now) || awaitsSession(engine, hasEnded);
     if ((isUnconfirmed || lacksReceivers || lacksAnswers) && now < arrival.handOver.deadline) return;
     const { events } = arrival;
     for (const event of events.keys()) events.set(event, emitter.findRequestOnlyError(event.pattern, event.routedAs));

@@ -1,4 +1,4 @@
-import type { GwyhEngine } from '../../engine/index.js';
+import type { GwyhEngine, NodeId } from '../../engine/index.js';
 import type { Delivery } from './delivery.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { BroadcastQueue } from '../messaging/pump/broadcast-queue.js';
@@ -27,9 +27,9 @@ export function holdsUnsentAtExit(
 }
 
 /** Whether a message for one member waits for the handshake with it. */
-export function awaitsSession(engine: GwyhEngine): boolean {
+export function awaitsSession(engine: GwyhEngine, hasEnded = (_id: NodeId): boolean => false): boolean {
   const { unicast } = engine;
   return engine.members.some(
-    ({ id }) => unicast.queuedFor(id) > 0 && engine.peer(id) === undefined && !unicast.isBypassed(id),
+    ({ id }) => unicast.queuedFor(id) > 0 && engine.peer(id) === undefined && !unicast.isBypassed(id) && !hasEnded(id),
   );
 }

@@ -6,6 +6,7 @@ import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { udpNetwork } from '../../../lib/runtime/network/udp-network.js';
 import { freePorts } from '../../support/processes/free-ports.js';
 import { handler, moduleOf } from '../../unit/nest/applications.js';
 
@@ -92,6 +93,23 @@ it('an emit before the join fails if only a @MessagePattern() has its pattern, a
   client.emit('sum', { id: 'retried' });
   await expect.poll(() => runs, PATIENT).toContain('retried');
   expect(runs).toEqual(['kept', 'retried']);
+});
+
+it('an emit before the join does not wait for a worker that was killed', async test => {
+  const worker = [EventPattern('job', { queue: 'mail' })];
+  // Nobody is reported down during the test.
+  const heartbeat = { intervalMs: 1_000, missed: 100 };
+  const seed = await start(test, { peers: [], heartbeat }, worker);
+  const options = { peers: [`127.0.0.1:${seed.node.address.port}`], heartbeat, closeTimeoutMs: 0 };
+  let socket;
+  const bind = async (...args) => (socket = await udpNetwork.bind(...args));
+  const killed = await start(test, { ...options, network: { ...udpNetwork, bind } }, worker);
+  await killed.node.ready();
+  await pause(500);
+  await socket.close();
+  const script = await start(test, options);
+  expect(await Promise.race([script.emit('job', { id: 2 }), pause(4_900, 'waiting')])).toBe('sent');
+  await expect.poll(() => seed.runs, PATIENT).toContain(2);
 });
 
 it.for([{ peers: [] }, { bind: undefined }, {}])('a lone instance with %o does not wait', async (options, test) => {
