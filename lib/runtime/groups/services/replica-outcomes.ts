@@ -169,6 +169,7 @@ export class ReplicaOutcomes {
 
   /** The stream to the member was discarded, and outcomes with it. */
   abandoned(id: NodeId): void {
+    if (this.parts.engine.member(id)?.state === 'left') this.reviewMember(id, () => false);
     for (const event of this.eventsAt(id)) this.lose(event, id, 'memberLost');
     this.replicas.delete(id);
   }

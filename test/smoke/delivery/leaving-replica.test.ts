@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { createAppCluster, on, settle, startApp } from '../../simulation/delivery/applications.js';
+
+it('a replica that leaves causes no dead letter for the events that it was never sent', async () => {
+  const cluster = createAppCluster(1, { latencyMs: 5 });
+  const shop = await startApp(cluster, 'shop');
+  const handled = [];
+  await startApp(cluster, 'billing', [on('order.created', {}, ({ id }) => void handled.push(id))]);
+  const leaving = await startApp(cluster, 'billing', [on('order.created', {}, () => {})]);
+  await cluster.pass(3_000);
+  // The leave then arrives before any news of its handlers, as it can at a busy sender.
+  const closing = leaving.node.close();
+  for (let id = 0; id < 20; id++)
+    shop.client.forService('billing').emit('order.created', { id, text: 'x'.repeat(50_000) });
+  await settle(cluster, closing);
+  await cluster.pass(3_000);
+  expect(handled).toHaveLength(20);
+  expect(shop.undelivered.filter(({ attempts }) => attempts === 0).map(({ reason }) => reason)).toEqual([]);
+});
