@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import { CacheModule } from '@nestjs/cache-manager';
-import { Controller, createParamDecorator, Get, Next, Res, Scope } from '@nestjs/common';
+import { Controller, createParamDecorator, Get, Logger, Next, Res, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -17,6 +17,7 @@ const codesOf = logger => logger.of('warn').map(line => /\[(\w+)\]$/.exec(line)[
 const remote = () => new Keyv(withMethods('get', 'set', 'delete', 'clear'));
 const cacheable = (primary, secondary) => ({ primary, secondary, nonBlocking: false, disconnect() {} });
 const withTtl = ttlMs => GwyhCacheModule.forRootAsync({ useFactory: () => ({ ttlMs }) });
+const withLogger = context => GwyhCacheModule.forRoot({ logger: new Logger(context) });
 const user = () => ({ provide: 'USER', inject: [GwyhCache], useFactory: () => ({}) });
 const userOf = (...imports) => moduleOf({ imports, providers: [user()] });
 const listen = app => app.listen(0, '127.0.0.1');
@@ -62,6 +63,7 @@ describe.each([
       ],
       ['gives one module both', () => [userOf(withTtl('1h'), withTtl('1m'))], refusal],
       ['has the same options', () => [userOf(withTtl('1h')), withTtl(3_600_000), userOf()], []],
+      ['differs only in its logger', () => [withLogger('Orders'), withLogger('Stock'), userOf()], []],
       ['is the choice of each module', () => [userOf(withTtl('1h')), userOf(withTtl('1m'))], []],
       [
         'is the choice of a module that exports it',
