@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createAppCluster, on, settle, startApp } from '../../simulation/delivery/applications.js';
+import { createAppCluster, on, outcomeOf, settle, startApp } from '../../simulation/delivery/applications.js';
 
 it('a replica that leaves causes no dead letter for the events that it was never sent', async () => {
   const cluster = createAppCluster(1, { latencyMs: 5 });
@@ -16,4 +16,28 @@ it('a replica that leaves causes no dead letter for the events that it was never
   await cluster.pass(3_000);
   expect(handled).toHaveLength(20);
   expect(shop.undelivered.filter(({ attempts }) => attempts === 0).map(({ reason }) => reason)).toEqual([]);
+});
+
+it.each([1, 2])('an event that none of %i leaving replicas ran is not confirmed by its queue group', async count => {
+  const cluster = createAppCluster(1, { latencyMs: 5 });
+  const shop = await startApp(cluster, 'shop');
+  const handled = [];
+  const startBilling = () =>
+    startApp(cluster, 'billing', [
+      on('order.created', {}, ({ id }) => void handled.push(id)),
+      on('order.created', { queue: 'invoices' }, () => {}),
+    ]);
+  const leaving = await Promise.all(Array.from({ length: count }, startBilling));
+  await cluster.pass(3_000);
+  // In steps this short, the leave arrives before any news of the handlers.
+  cluster.stepMs = 1;
+  const closing = Promise.all(leaving.map(({ node }) => node.close()));
+  const billing = shop.client.forService('billing', { confirm: true });
+  const emits = Array.from({ length: 20 }, (_, id) =>
+    outcomeOf(billing.emit('order.created', { id, text: 'x'.repeat(50_000) })),
+  );
+  await settle(cluster, closing);
+  await startBilling();
+  const outcomes = await settle(cluster, Promise.all(emits));
+  expect([...outcomes.keys()].filter(id => outcomes[id] === 'done' && !handled.includes(id))).toEqual([]);
 });

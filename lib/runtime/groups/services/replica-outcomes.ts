@@ -169,8 +169,11 @@ export class ReplicaOutcomes {
 
   /** The stream to the member was discarded, and outcomes with it. */
   abandoned(id: NodeId): void {
-    if (this.parts.engine.member(id)?.state === 'left') this.reviewMember(id, () => false);
-    for (const event of this.eventsAt(id)) this.lose(event, id, 'memberLost');
+    const hasLeft = this.parts.engine.member(id)?.state === 'left';
+    for (const event of this.eventsAt(id)) {
+      if (hasLeft && event.entry.canDoWithout(id)) this.receiveOutcome(id, event.id, 'refused');
+      else this.lose(event, id, 'memberLost');
+    }
     this.replicas.delete(id);
   }
 
