@@ -1,5 +1,6 @@
 import { SLOW_PROBE_MS } from '../../../../lib/engine/overlay/exploration.js';
 import { NEARNESS_WINDOW_MS } from '../../../../lib/engine/congestion/round-trip.js';
+import { REKEY_AFTER_MS } from '../../../../lib/engine/crypto/session-limits.js';
 import { describe, expect, it } from 'vitest';
 import type { Endpoint } from '../../../../lib/engine/base/endpoint.js';
 import { REVIEW_SAMPLES } from '../../../../lib/engine/overlay/feed-review.js';
@@ -67,8 +68,9 @@ describe('120 nodes in eight regions that are zones', () => {
       (world.regionAt(node.endpoint) + 5) % REGIONS,
     );
     expect(world.feedsOf(node).near).toBe(1);
-    // Two windows until the round trips from before are forgotten, and one probe until that is looked at.
-    cluster.advance(2 * NEARNESS_WINDOW_MS + SLOW_PROBE_MS);
+    // Two windows until the round trips from before are forgotten, and one probe until that is looked at. A window ends
+    // with a sample, and the side of a link that answers the heartbeats takes one only when it rekeys.
+    cluster.advance(2 * (NEARNESS_WINDOW_MS + REKEY_AFTER_MS) + SLOW_PROBE_MS);
     expect(world.feedsOf(node).near).toBe(2);
   });
 
