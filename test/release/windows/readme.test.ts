@@ -13,6 +13,8 @@ const README = readFileSync(join(ROOT, 'README.md'), 'utf8');
 const COMMAND = /^\$ curl (?:-X (\w+) )?localhost:300(\d)(\S+)(?: -d (\S+))?(?: +# (loads )?(\d+).*)?$/gm;
 /** A reader needs longer than this to enter the next command. */
 const TYPING_MS = 500;
+/** The README asks for this wait. */
+const AFTER_WRITE_MS = 1_000;
 const PATIENTLY = { timeout: 60_000 };
 
 it('the tests run on Node.js for Windows', () => {
@@ -28,7 +30,7 @@ it("the cache's example gives the prices and loads that the README shows", async
     const logged = instance.log.length;
     const body = form && new URLSearchParams(form);
     const response = await fetch(`http://localhost:300${index}${path}`, { method, body });
-    await delay(TYPING_MS);
+    await delay(TYPING_MS + (method === 'PUT' ? AFTER_WRITE_MS : 0));
     const hasLoaded = instance.log.includes('Loading tea', logged);
     expect([command, await response.text(), hasLoaded]).toEqual([command, price, loads !== undefined]);
   }
