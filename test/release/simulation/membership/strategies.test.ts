@@ -32,8 +32,8 @@ function setUp(strategy: Strategy): VirtualCluster {
 /** Share of local feeds that a strategy promises for these zones, and the longest path. */
 const PROMISED: Record<Strategy, { local: number; tolerance: number; hops: number }> = {
   // By chance a feed is local with the squares of the zones' shares: 0.25 + 0.0625 + 0.0225 + 0.01. A node
-  // that draws no local feed, as 30 % do, gives one of its four slots to its predecessor in the zone.
-  uniform: { local: 0.345 + 0.3 / 4, tolerance: 0.04, hops: 6 },
+  // with no local feed among its five, which is one in five, gives one of its four slots to its predecessor in the zone.
+  uniform: { local: 0.345 + 0.2 / 4, tolerance: 0.04, hops: 6 },
   // All but the three bridges of each of the six pairs of zones. With bridges, a path spreads through two zones.
   'hub-and-spoke': { local: 1 - 18 / 800, tolerance: 0.005, hops: 12 },
   'prefer-local': { local: 2 / 3, tolerance: 0.05, hops: 12 },
