@@ -40,7 +40,8 @@ describe('quiet origins', () => {
   it.each([
     // Only eight of the 800 deliveries lie above p99, so it varies with the seed, from 0.92 to 1.18.
     { loss: 0, p50: 1.1, p99: 1.2 },
-    { loss: 0.3, p50: 1.15, p99: 1.2 },
+    // Over seeds 1 to 8, p50 varies from 1.12 to 1.28, and p99 from 1.11 to 1.38.
+    { loss: 0.3, p50: 1.3, p99: 1.4 },
   ])('are heard on the quickest of all paths: loss $loss', ({ loss, p50, p99 }) => {
     const result = run({ scenario: 'quiet', nodes: 100, loss, messages: 8 });
     expect(isSound(result)).toBe(true);
