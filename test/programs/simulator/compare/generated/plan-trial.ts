@@ -24,6 +24,9 @@ const LATE_CALLS = 5;
 /** A build that lacks a cache option does not pay for it, and so sets no standard in these columns. */
 const OPTION_COSTS: readonly Column[] = ['loads', 'failedReads', 'bytes', 'zoneBytes', 'datagrams', 'warnings'];
 
+/** How long a job waits for its group's next worker. */
+const WORKER_WAIT_MS = 600_000;
+
 /** One run of a generated scenario. The seed decides the calls and the fate of each datagram. */
 export class PlanTrial {
   private readonly dice: Dice;
@@ -99,10 +102,19 @@ export class PlanTrial {
       let traffic: Figures = {};
       await drain(cluster, this.messages, () => (traffic = { ...meter(), zoneBytes: links.zoneBytes }));
       const run = { figures: this.figures(traffic), warnings: [...cluster.warnings] };
+      const lostSilently = await this.countSilentLosses();
       this.isOver = true;
       await fleet.dispose();
-      return run;
+      return { ...run, figures: { ...run.figures, lostSilently } };
     });
+  }
+
+  /** Without a worker, the emitters keep their jobs for minutes, and report them only then. */
+  private async countSilentLosses(): Promise<number | undefined> {
+    const { cluster, messages } = this;
+    const hasWorker = cluster.running().some(({ service }) => service.name === 'billing');
+    if (!hasWorker && messages.figures().lostSilently !== 0) await cluster.sleep(WORKER_WAIT_MS);
+    return messages.figures().lostSilently;
   }
 
   private connect(dice: Dice): void {
