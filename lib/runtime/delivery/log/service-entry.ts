@@ -44,12 +44,6 @@ export class ServiceEntry {
     return this.state === 'reserved' || this.members.get(id) === 'awaited';
   }
 
-  /** Whether the member was not sent the event, and another replica gets it. */
-  canDoWithout(id: NodeId): boolean {
-    if (this.members.get(id) === 'sent') return false;
-    return [...this.members].some(([other, state]) => other !== id && state !== 'skipped');
-  }
-
   /** Call when the entry is transmitted to a member. */
   sendTo(id: NodeId): Content {
     const member = this.members.get(id);

@@ -171,7 +171,7 @@ export class ReplicaOutcomes {
   abandoned(id: NodeId): void {
     const hasLeft = this.parts.engine.member(id)?.state === 'left';
     for (const event of this.eventsAt(id)) {
-      if (hasLeft && event.entry.canDoWithout(id)) this.receiveOutcome(id, event.id, 'refused');
+      if (hasLeft && event.entry.members.get(id) !== 'sent') this.receiveOutcome(id, event.id, 'refused');
       else this.lose(event, id, 'memberLost');
     }
     this.replicas.delete(id);

@@ -40,6 +40,8 @@ export class ServiceEvent implements EventTracker {
   private caller: { resolve(): void; reject(error: Error): void } | undefined;
   /** The recipients whose outcome is not known yet. */
   private open = 0;
+  /** The recipients outside groups that have not refused the event. */
+  private replicas = 0;
   private hasRun = false;
   private readonly losses: Loss[] = [];
 
@@ -70,9 +72,10 @@ export class ServiceEvent implements EventTracker {
     return this.hasRun || this.losses.some(loss => loss.mayHaveRun) || this.logged?.entry.mayHaveRun === true;
   }
 
-  /** Begins the wait for so many outcomes. */
-  expect(outcomes: number): void {
+  /** Begins the wait for so many outcomes, of which some may be those of groups. */
+  expect(outcomes: number, groups = 0): void {
     this.open = outcomes;
+    this.replicas = outcomes - groups;
   }
 
   /** Takes the outcome of one recipient. */
@@ -90,15 +93,15 @@ export class ServiceEvent implements EventTracker {
     this.countOutcome();
   }
 
-  /** Takes the outcome of a replica's plain handlers. */
+  /** Takes the outcome of a replica's plain handlers. If all replicas refuse, no group makes up for that. */
   settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean, error?: HandlerError): void {
     const isUnsettled = this.open === 1 && !this.hasRun && this.losses.length === 0;
     const wasNotTaken = outcome === 'refused' || outcome === 'memberLost';
     if (outcome === 'done') this.settle();
     else if (isUnsettled && wasNotTaken && !mayHaveRun && !this.mayHaveRun) this.host.returned(this);
     else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun, error });
-    else if (isUnsettled) this.settle({ reason: 'memberLost', member, mayHaveRun: true });
-    else this.countOutcome();
+    else if (--this.replicas > 0) this.countOutcome();
+    else this.settle({ reason: 'memberLost', member, mayHaveRun: this.logged?.entry.mayHaveRun === true });
   }
 
   private countOutcome(): void {
