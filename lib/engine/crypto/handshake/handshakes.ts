@@ -49,8 +49,8 @@ export class Handshakes {
   }
 
   /** Starts a handshake. With `expectedId`, answers from other nodes are rejected. */
-  dial(now: number, to: Endpoint, expectedId?: NodeId, roundTripMs?: number, minRetryMs?: number): DialResult {
-    return this.initiator.dial(now, to, expectedId, roundTripMs, minRetryMs);
+  dial(now: number, to: Endpoint, expectedId?: NodeId, roundTripMs?: number): DialResult {
+    return this.initiator.dial(now, to, expectedId, roundTripMs);
   }
 
   get pendingDials(): number {

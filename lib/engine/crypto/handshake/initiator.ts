@@ -75,24 +75,13 @@ export class Initiator {
     return pending !== undefined && pending.answeredAt > since && pending.remoteId === id;
   }
 
-  /**
-   * @param roundTripMs the expected round trip, if a message waits for the session.
-   * @param minRetryMs see `Pressure.retryMs()`. By default, a pending handshake keeps its own.
-   */
-  dial(
-    now: number,
-    to: Endpoint,
-    expectedId: NodeId | undefined,
-    roundTripMs = Infinity,
-    minRetryMs?: number,
-  ): DialResult {
+  /** @param roundTripMs the expected round trip, if a message waits for the session. */
+  dial(now: number, to: Endpoint, expectedId: NodeId | undefined, roundTripMs = Infinity): DialResult {
     const pending = new PendingHandshake(to, expectedId, this.keyring.primary, now + GIVE_UP_MS);
     pending.roundTripMs = roundTripMs;
-    pending.minRetryMs = minRetryMs ?? 0;
     const former = this.byAddress.get(pending.address);
     if (former !== undefined && !isSuperseded(former, expectedId)) {
       former.occupant = undefined;
-      former.minRetryMs = minRetryMs ?? former.minRetryMs;
       if (expectedId !== undefined) this.dialAgain(now, former, expectedId);
       return 'pending';
     }
@@ -270,7 +259,7 @@ export class Initiator {
       this.transmitHello(pending);
     }
     pending.hellos = Math.min(pending.hellos, MAX_HELLOS - 1);
-    const latest = now + Math.max(RESEND_AFTER_MS, pending.minRetryMs) + RESEND_JITTER_MS;
+    const latest = now + RESEND_AFTER_MS + RESEND_JITTER_MS;
     if (pending.resendAt > latest) this.schedule(pending, latest);
   }
 
@@ -351,8 +340,7 @@ export class Initiator {
       pending.quickResends++;
       return this.schedule(pending, now + quickMs);
     }
-    const delayMs = Math.max(pending.delay, pending.minRetryMs);
-    this.schedule(pending, now + delayMs + randomUnit(this.options.random) * RESEND_JITTER_MS);
+    this.schedule(pending, now + pending.delay + randomUnit(this.options.random) * RESEND_JITTER_MS);
     pending.delay *= RESEND_FACTOR;
   }
 

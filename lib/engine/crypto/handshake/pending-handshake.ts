@@ -42,8 +42,6 @@ export class PendingHandshake {
   /** The expected round trip if a message waits for the session, and the quick resends of this step so far. */
   roundTripMs = Infinity;
   quickResends = 0;
-  /** The least wait before a resend, while either end is short of CPU. */
-  minRetryMs = 0;
   resendAt = 0;
   /** The node whose answer ends the handshake without a session, if it was begun by `hail()`. */
   occupant: NodeId | undefined;

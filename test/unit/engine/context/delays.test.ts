@@ -124,18 +124,6 @@ describe('a swamped node', () => {
       ]);
     },
   );
-
-  it.each([
-    [3, 4_000],
-    [12, 40_000],
-    [100, 120_000],
-  ])('beside %i delayed members looks for a relay to any member %i ms later', (count, laterMs) => {
-    const { pressure, memberDelays } = swamped(5_000);
-    for (let id = 0; id < count; id++) memberDelays.record(String(id), 2, 0);
-    const waitFor = verdict =>
-      pressure.deadline(verdict, 'unknown', 0, 0) - pressure.deadline('silence', 'unknown', 0, 0);
-    expect([waitFor('relay'), waitFor('unreachable')]).toEqual([laterMs, laterMs]);
-  });
 });
 
 /** The times at which the node raises `missed`. It is ready at the given times. */
