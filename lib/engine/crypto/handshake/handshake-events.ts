@@ -20,6 +20,8 @@ export interface HandshakeOptions {
   readonly isPeer?: (id: NodeId) => boolean;
   /** Whether a dial without an expected id may connect to this node at this endpoint. Default: true. */
   readonly isKnownNode?: (id: NodeId, endpoint: Endpoint) => boolean;
+  /** How long input may wait while this node is swamped, ms. Otherwise, and by default, 0. */
+  readonly unreadMs?: (now: number) => number;
 }
 
 /** Why a datagram that matched no session was dropped. Each has a counter in `Handshakes.drops`. */
@@ -40,6 +42,8 @@ export const HANDSHAKE_DROPS = [
   'clock_skew',
   /** The Hello was answered already. */
   'replayed',
+  /** A retransmitted Hello or OkBoss that has waited in a swamped node's input behind the copy that was answered. */
+  'duplicate',
   /** The global or per-prefix Hello rate limit was exceeded. */
   'rate_limited',
   'prefix_limited',

@@ -18,6 +18,8 @@ interface RecentCookie {
   readonly goTeam: Uint8Array;
   readonly expiresAt: number;
   resends: number;
+  /** When the GoTeam was last sent. */
+  sentAt: number;
 }
 
 /** Sent GoTeams by cookie, so that a repeated OkBoss gets the same reply and creates no new session. */
@@ -32,7 +34,7 @@ export class RecentCookies {
   add(now: number, cookie: Uint8Array, session: Session, goTeam: Uint8Array): void {
     this.timeout(now);
     if (this.entries.size >= MAX_RECENT_COOKIES) this.entries.delete(this.entries.keys().next().value!);
-    this.entries.set(toHex(cookie), { session, goTeam, expiresAt: now + RECENT_COOKIE_MS, resends: 0 });
+    this.entries.set(toHex(cookie), { session, goTeam, expiresAt: now + RECENT_COOKIE_MS, resends: 0, sentAt: now });
   }
 
   timeout(now: number): void {

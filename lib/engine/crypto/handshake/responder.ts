@@ -1,6 +1,7 @@
 import { ADDRESS_BYTES, writeAddress } from '../../base/address-bytes.js';
 import { writeUint64 } from '../../base/byte-order.js';
 import type { Endpoint } from '../../base/endpoint.js';
+import { toHex } from '../../base/hex.js';
 import type { NodeId } from '../../base/node-id.js';
 import { put } from '../../base/put.js';
 import { randomUnit } from '../../base/random.js';
@@ -15,7 +16,7 @@ import {
   transcriptHash,
 } from '../key-schedule.js';
 import type { PreSharedKey } from '../keyring.js';
-import { AnsweredHellos } from './answered-hellos.js';
+import { AnsweredHellos, MAX_ANSWERED_HELLOS } from './answered-hellos.js';
 import { COOKIE_LIFETIME_MS, type CookieEpoch, CookieEpochs } from './cookie.js';
 import { BOX_TAG_BYTES, openInnerBox, sealEnvelope, sealInnerBox, startEnvelope } from './envelope.js';
 import type { HandshakeDrop, HandshakeOptions } from './handshake-events.js';
@@ -49,6 +50,8 @@ export class Responder {
   private readonly epochs: CookieEpochs;
   private readonly limits = new OhaiLimits();
   private readonly answered = new AnsweredHellos();
+  /** By source address and Hello. Without the address, a copy from elsewhere could keep the real Hello unanswered. */
+  private readonly ohaiSentAt = new Map<string, number>();
   private readonly recent = new RecentCookies();
   private readonly address = new Uint8Array(ADDRESS_BYTES);
   private readonly sentAt = new Uint8Array(8);
@@ -73,10 +76,13 @@ export class Responder {
     if (!this.isWithinClockSkewLimit(hello.timestamp)) return 'clock_skew';
     if (!writeAddress(from, this.address)) return 'bad_address';
     if (this.answered.has(now, nonce, this.address)) return 'replayed';
+    const dial = toHex(this.address) + toHex(hello.mac);
+    if (this.isDuplicate(this.ohaiSentAt.get(dial), now)) return 'duplicate';
     const limit = this.limits.refuse(now, this.address);
     if (limit !== undefined) return limit;
 
     this.answered.add(nonce, this.address);
+    put(this.ohaiSentAt, dial, now, MAX_ANSWERED_HELLOS);
     put(this.answeredAt, hello.nodeId, now, MAX_RECENT_INITIATORS);
     const epoch = this.epochs.issue(now);
     writeUint64(this.sentAt, 0, Math.floor(now));
@@ -112,6 +118,8 @@ export class Responder {
       if (recent.resends >= MAX_GOTEAM_RESENDS) return 'resend_limited';
       recent.resends++;
       this.options.sessions.renew(recent.session, now);
+      if (this.isDuplicate(recent.sentAt, now)) return 'duplicate';
+      recent.sentAt = now;
       this.outbox.transmit({ to: from, datagram: recent.goTeam });
       return undefined;
     }
@@ -150,6 +158,11 @@ export class Responder {
 
   wipe(): void {
     this.epochs.timeout(Infinity);
+  }
+
+  /** Whether a retransmission has arrived before that answer left, so that it shows no loss. */
+  private isDuplicate(answeredAt: number | undefined, now: number): boolean {
+    return answeredAt !== undefined && now - answeredAt < (this.options.unreadMs?.(now) ?? 0);
   }
 
   private accept(

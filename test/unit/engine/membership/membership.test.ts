@@ -7,6 +7,7 @@ import {
   MIN_SUSPICION_RATIO,
 } from '../../../../lib/engine/base/member.js';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
+import { PressureLevel } from '../../../../lib/engine/context/pressure.js';
 import { BUSY_PROPAGATION_MS, PROPAGATION_MS } from '../../../../lib/engine/membership/anti-entropy.js';
 import { STALL_RATIO } from '../../../../lib/engine/membership/failure-detector.js';
 import { ALONE_FACTOR } from '../../../../lib/engine/membership/isolation.js';
@@ -635,6 +636,25 @@ describe('pages of members', () => {
   it('with stale records are answered', () => {
     hear(peer, [record(9, 5, 'down')]);
     newsTo(peer);
+    page(peer, undefined, [record(9, 5)]);
+    expect(newsTo(peer)).toEqual(['9 5 down']);
+  });
+});
+
+describe.each(['this node', 'the sender'])('while %s is swamped', who => {
+  beforeEach(() => {
+    hear(peer, [record(9, 5, 'down'), record(1, 5)]);
+    newsTo(peer);
+    if (who === 'the sender') lab.context.memberDelays.record(peer.id, 8, clock);
+    else lab.context.pressure.level = () => PressureLevel.swamped;
+  });
+
+  it('a stale update is corrected only if it concerns one of the two', () => {
+    hear(peer, [record(9, 5), record(1, 4), record(SELF, OWN_INCARNATION - 1)]);
+    expect(newsTo(peer)).toEqual(['1 5 up', `80 ${OWN_INCARNATION} up`]);
+  });
+
+  it('a stale record of a page is corrected', () => {
     page(peer, undefined, [record(9, 5)]);
     expect(newsTo(peer)).toEqual(['9 5 down']);
   });

@@ -18,6 +18,7 @@ export interface LabNodeOptions {
   payload?: Uint8Array;
   limits?: Partial<SessionTableLimits>;
   address?: string;
+  unreadMs?: number;
 }
 
 export interface Flight {
@@ -58,6 +59,7 @@ export class LabNode {
       random,
       wallClock: () => 1_700_000_000_000 + lab.now + (options.clockOffsetMs ?? 0),
       timeLockMs: options.timeLockMs ?? 60_000,
+      unreadMs: () => options.unreadMs ?? 0,
       payload: () => options.payload ?? new TextEncoder().encode(`node ${number}`),
     });
   }
