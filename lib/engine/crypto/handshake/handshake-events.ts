@@ -20,7 +20,7 @@ export interface HandshakeOptions {
   readonly isPeer?: (id: NodeId) => boolean;
   /** Whether a dial without an expected id may connect to this node at this endpoint. Default: true. */
   readonly isKnownNode?: (id: NodeId, endpoint: Endpoint) => boolean;
-  /** How long input may wait while this node is swamped, ms. Otherwise, and by default, 0. */
+  /** How long input waits while this node is swamped, ms. Otherwise, and by default, 0. */
   readonly unreadMs?: (now: number) => number;
 }
 

@@ -102,6 +102,14 @@ describe('a swamped node', () => {
     expect([ownDelay.seconds, ownDelay.excuseMs(0), pressure.retryMs(undefined, 0)]).toEqual([120, 120_000, 10_000]);
   });
 
+  it.each([
+    [500, 0],
+    [3_000, 3_000],
+    [100_000, 5_000],
+  ])('whose answers take %i ms presumes that its input has waited %i ms', (ms, unreadMs) => {
+    expect(swamped(ms).pressure.unreadMs(0)).toBe(unreadMs);
+  });
+
   it('does not lower its excuse faster than that fades', () => {
     const { ownDelay } = swamped(10_000);
     ownDelay.recordAnswer(-600, 0, 0);
