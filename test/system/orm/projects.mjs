@@ -15,7 +15,7 @@ const NEST_12 = {
   ...NEST,
   '@nestjs/common': '12.9.0',
   '@nestjs/core': '12.9.0',
-  '@nestjs/microservices': '12.8.0',
+  '@nestjs/microservices': '12.9.0',
   '@nestjs/platform-express': '12.9.0',
 };
 /** The adapter accepts no later major version of nestjs-cls. */
