@@ -6,7 +6,7 @@ import { udpNetwork } from '../../network/udp-network.js';
 import type { InstanceInfo } from './status-types.js';
 
 /** A constant, because a bundle has no package.json of this library. A test keeps the two equal. */
-const LIBRARY_VERSION = '0.16.0';
+const LIBRARY_VERSION = '0.17.0';
 
 export function describeInstance({ service, network, bind }: NodeSettings): InstanceInfo {
   const application = ownApplication();
