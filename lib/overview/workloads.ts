@@ -79,7 +79,7 @@ function finishedRatesOf(consumers: readonly Consumer[]): Map<Stream, number[]> 
     const total = sum(streams, ({ emitted }) => emitted);
     for (const stream of streams) {
       const share = total > 0 ? stream.emitted / total : 1 / streams.length;
-      rates.set(stream, [...(rates.get(stream) ?? []), share * finished]);
+      rates.getOrInsert(stream, []).push(share * finished);
     }
   }
   return rates;

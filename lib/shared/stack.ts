@@ -1,4 +1,4 @@
-import { format, types } from 'node:util';
+import { format } from 'node:util';
 import { escapeControls } from './escape-controls.js';
 import { cutForLog } from './text-size.js';
 
@@ -26,5 +26,5 @@ function splitStack(thrown: unknown): { text: string; frames: string } {
 
 /** Under Jest, errors from Node.js itself belong to another realm. */
 function isError(value: unknown): value is Error {
-  return types.isNativeError(value) || value instanceof Error;
+  return Error.isError(value) || value instanceof Error;
 }

@@ -50,8 +50,7 @@ export class PacketRequests {
     if (this.waitingBytes > this.fetched.maxBytes) return onSettled();
     this.waitingBytes += bytes;
     const isIdle = !this.holders.has(id);
-    const holder = this.holders.get(id) ?? { wanted: new Set(), waiters: [], settled: 0 };
-    this.holders.set(id, holder);
+    const holder = this.holders.getOrInsertComputed(id, () => ({ wanted: new Set(), waiters: [], settled: 0 }));
     for (const key of keys) holder.wanted.add(key);
     holder.waiters.push({ needs: holder.settled + holder.wanted.size, packets: keys.length, bytes, onSettled });
     if (isIdle) void this.drain(id, holder);

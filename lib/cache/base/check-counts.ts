@@ -14,9 +14,8 @@ export class CheckCounts {
 
   add(wanted: string, result: CheckResult, count: number): void {
     const prefix = this.rows.has(wanted) || this.rows.size < MAX_PREFIXES ? wanted : OTHER_PREFIXES;
-    const row = this.rows.get(prefix) ?? { prefix, matched: 0, explained: 0, wrong: 0, uncompared: 0 };
+    const row = this.rows.getOrInsert(prefix, { prefix, matched: 0, explained: 0, wrong: 0, uncompared: 0 });
     row[result] += count;
-    this.rows.set(prefix, row);
   }
 
   list(): PrefixChecks[] {

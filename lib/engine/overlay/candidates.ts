@@ -33,7 +33,7 @@ export class Candidates implements LiveWatcher {
     this.sideOf(member).add(member);
     if (member.roundTripMs !== undefined) this.wasMeasured(member);
     if (isObserverId(id)) return;
-    const ring = this.zones.get(zone) ?? put(this.zones, zone, new SortedList<Member>((a, b) => a.id < b.id));
+    const ring = this.zones.getOrInsertComputed(zone, () => new SortedList<Member>((a, b) => a.id < b.id));
     ring.add(member);
   }
 

@@ -21,7 +21,7 @@ export function isOmittedByJson(value: unknown): boolean {
 }
 
 export function isError(value: unknown): value is Error {
-  return value instanceof Error || types.isNativeError(value) || tagOf(value) === '[object DOMException]';
+  return value instanceof Error || Error.isError(value) || tagOf(value) === '[object DOMException]';
 }
 
 export function tagOf(value: unknown): string {

@@ -113,8 +113,7 @@ export class HandlerChecks {
 
   private checkAttempts(pattern: string, extras: object, group: string, attempts: number): void {
     const key = `${group}\0${pattern}`;
-    const first = this.groupHandlers.get(key) ?? { extras, attempts };
-    this.groupHandlers.set(key, first);
+    const first = this.groupHandlers.getOrInsert(key, { extras, attempts });
     if (first.attempts === attempts) return;
     this.about(first.extras, extras).refuse(
       'GWYH_HANDLER_ATTEMPTS_DIFFER',

@@ -1,4 +1,3 @@
-import { put } from '../../engine/index.js';
 import type { Clock } from '../../shared/index.js';
 import type { ReceivedMessages } from './received-messages.js';
 
@@ -47,7 +46,7 @@ export class Gaps {
     const latest = this.bySender.get(sender)?.at(-1);
     const first = Math.max(sender.settledUpTo, latest?.last ?? 0) + 1;
     if (first > last || sender.areSettled(first, last)) return;
-    const gaps = this.bySender.get(sender) ?? put(this.bySender, sender, []);
+    const gaps = this.bySender.getOrInsert(sender, []);
     const now = this.clock.now();
     if (gaps.length < MAX_GAPS_PER_SENDER) gaps.push({ first, last, openedAt: now });
     else latest!.last = last;

@@ -97,8 +97,7 @@ export class TimeSlice {
     private readonly clock: SliceClock,
     private readonly host: SliceHost,
   ) {
-    this.processTotal = processTotals.get(clock) ?? { ms: 0 };
-    processTotals.set(clock, this.processTotal);
+    this.processTotal = processTotals.getOrInsert(clock, { ms: 0 });
   }
 
   /** Call right before a handler. */

@@ -1,4 +1,4 @@
-import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { type NodeId, Timer } from '../../../engine/index.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { decodeOrigin, encodeOrigin, encodePart, type KeptPart } from '../messages/farewell-messages.js';
@@ -29,8 +29,7 @@ export class FarewellKeeper {
 
   add(part: KeptPart, now: number): void {
     const { farewells } = this;
-    const farewell =
-      farewells.get(part.origin) ?? put(farewells, part.origin, { at: now, parts: [], bytes: 0, isComplete: false });
+    const farewell = farewells.getOrInsert(part.origin, { at: now, parts: [], bytes: 0, isComplete: false });
     const bytes = part.body.length + PART_OVERHEAD_BYTES;
     farewell.parts.push(part);
     farewell.bytes += bytes;

@@ -1,4 +1,3 @@
-import { put } from '../../../engine/index.js';
 import { readOrderingKey } from '../../messaging/ordering-key.js';
 import type { GroupMessage } from '../../messaging/group-messages.js';
 import type { Predecessor } from '../member/successors.js';
@@ -13,7 +12,7 @@ export class AdoptedKeys {
 
   add(line: KeyLine): void {
     const id = idOfLine(line);
-    (this.keys.get(id) ?? put(this.keys, id, new Map())).set(line, new Set());
+    this.keys.getOrInsertComputed(id, () => new Map()).set(line, new Set());
   }
 
   /** The last event of the line has ended. */

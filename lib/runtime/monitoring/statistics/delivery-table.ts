@@ -1,4 +1,3 @@
-import { put } from '../../../engine/index.js';
 import { DeliveryBacklog, type Wait } from './delivery-backlog.js';
 import { type DeliveryStatistics, OTHER_PATTERNS } from './statistics-types.js';
 
@@ -56,7 +55,7 @@ export class DeliveryTable {
       // A backlog comes in long runs for one recipient, which need only one look-up.
       if (event.pattern !== previous?.pattern || event.group !== previous.group || event.service !== previous.service) {
         const entry = this.entryOf(event);
-        backlog = backlogs.get(entry) ?? put(backlogs, entry, new DeliveryBacklog());
+        backlog = backlogs.getOrInsertComputed(entry, () => new DeliveryBacklog());
       }
       previous = event;
       backlog.add(event);

@@ -1,4 +1,4 @@
-import { countLeading, type NodeId, put, SortedList } from '../../../engine/index.js';
+import { countLeading, type NodeId, SortedList } from '../../../engine/index.js';
 import type { ProfileRecord } from './profile.js';
 
 interface Change {
@@ -16,7 +16,7 @@ export class ChangeLog<Entry extends Change> {
 
   add(entry: Entry): void {
     this.entries.add(entry);
-    for (const key of keysOf(entry)) (this.replicas.get(key) ?? put(this.replicas, key, new Set())).add(entry);
+    for (const key of keysOf(entry)) this.replicas.getOrInsertComputed(key, () => new Set()).add(entry);
   }
 
   /** The author is absent, so other members may lack the profile. */
@@ -51,7 +51,7 @@ export class ChangeLog<Entry extends Change> {
         if (!excluded.has(entry.record.author)) return entry.change < before ? entry : undefined;
       return undefined;
     };
-    return key => (found.has(key) ? found.get(key) : put(found, key, find(key)));
+    return key => found.getOrInsertComputed(key, find);
   }
 }
 
