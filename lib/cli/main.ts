@@ -6,7 +6,7 @@ import { loadEnvFiles } from './env-file.js';
 import { CommandError, Exit } from './exit.js';
 import { messageOf, print, printError, stderr, stdout, toJson } from './output.js';
 
-const USAGE_ERRORS = ['CommanderError', 'GwyhOptionsError', 'GwyhBindError'];
+const USAGE_ERRORS = ['CommanderError', 'GwyhOptionsError', 'GwyhArgumentError', 'GwyhBindError'];
 
 const { version } = createRequire(import.meta.url)('../../../package.json') as { version: string };
 

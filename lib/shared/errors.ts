@@ -19,7 +19,7 @@ export class GwyhError extends Error {}
 export class GwyhOptionsError extends GwyhError {
   /** @internal */
   protected static readonly subject: string = 'Option';
-  override readonly name = 'GwyhOptionsError';
+  override readonly name: 'GwyhOptionsError' | 'GwyhArgumentError' = 'GwyhOptionsError';
 
   constructor(
     /** Name of the option or variable, such as `heartbeat.missed` or `GWYH_PEERS[1]`. */
@@ -33,14 +33,14 @@ export class GwyhOptionsError extends GwyhError {
 }
 
 /**
- * An argument of a function or method is invalid. `option` is the name of the parameter. So that code written for earlier
- * releases recognizes it, it is a GwyhOptionsError and has that `name`.
+ * An argument of a function or method is invalid. `option` is the name of the parameter.
  *
  * @publicApi
  */
 export class GwyhArgumentError extends GwyhOptionsError {
   /** @internal */
   protected static override readonly subject = 'Argument';
+  override readonly name = 'GwyhArgumentError';
 }
 
 /**

@@ -28,6 +28,7 @@ async function refuse(expected, call) {
 }
 const tooLarge = call => refuse('GwyhMessageTooLargeError', call);
 const invalid = call => refuse('GwyhOptionsError', call);
+const badArgument = call => refuse('GwyhArgumentError', call);
 
 const clientOf = payloads => new GwyhClientProxy(node, { logger, payloads, requests: true });
 for (const payloads of ['lenient', 'strict', 'json']) {
@@ -49,7 +50,7 @@ await tooLarge(() => encodeEvent(text, {}, undefined, { maxBytes: 1_024 }));
 await tooLarge(() => emit('upload', bigint));
 await tooLarge(() => node.broadcast(buffer));
 await refuse('GwyhEncodeError', () => emit('upload', new GwyhRecord({}, buffer, undefined, 'key')));
-await invalid(() => emit(buffer, 'upload'));
+await badArgument(() => emit(buffer, 'upload'));
 await invalid(() => emit('upload', new GwyhRecord({}, undefined, undefined, text)));
 await invalid(() => emit('upload', new GwyhRecord({}, undefined, undefined, bigint)));
 await invalid(() => emit('upload', new GwyhRecord({}, undefined, text)));
@@ -61,8 +62,8 @@ await invalid(() => lastValueFrom(client.send('upload', {}, { tags: { name: text
 await invalid(() => lastValueFrom(client.send('upload', {}, { member: text })));
 await invalid(() => lastValueFrom(client.send('upload', {}, { service: text })));
 await invalid(() => lastValueFrom(client.send('upload', {}, { timeoutMs: text })));
-await invalid(() => node.request(text, Buffer.of()));
-await invalid(() => node.channel(text));
+await badArgument(() => node.request(text, Buffer.of()));
+await badArgument(() => node.channel(text));
 await invalid(() => new GwyhCache(node).wrap('key', () => 1, buffer));
 for (const name of ['zone', 'cluster', 'service', 'tags', 'strategy', 'subscriptions', 'ordered', 'bind', 'peers']) {
   await invalid(() => new GwyhNode({ logger, [name]: text }));

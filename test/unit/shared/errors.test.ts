@@ -26,7 +26,7 @@ it('an invalid argument is reported as one, and is still a GwyhOptionsError', ()
   const error = errorOf(() => createNode().serve('', handler));
   expect(error).toBeInstanceOf(GwyhArgumentError);
   expect(error).toBeInstanceOf(GwyhOptionsError);
-  expect(error).toMatchObject({ name: 'GwyhOptionsError', option: 'name' });
+  expect(error).toMatchObject({ name: 'GwyhArgumentError', option: 'name' });
   expect(error.message).toMatch(/^Argument "name" cannot be "": /);
 });
 
