@@ -32,7 +32,7 @@ export interface Lookup {
   readonly entries: readonly FoundEntry[];
   /** Some namespaces that have the same name, for an operator who has named the wrong one. */
   readonly otherNamespaces: readonly (readonly string[])[];
-  /** The names above that this node's logs and spans show in another form, each with that form. Release 0.15.0 has none. */
+  /** The names above that this node's logs and spans show in another form, each with that form. */
   readonly masked?: Readonly<Record<string, string>>;
 }
 

@@ -13,8 +13,6 @@ export type SentBasis = readonly [
 /** Describes a loaded value. Its times are in ms from the start of the lease, so no clock time travels. */
 export interface ValueHeader {
   readonly fingerprint?: string;
-  /** Release 0.15.0 leaves it out, and shares the values of its methods under the same id as those of `wrap()`. */
-  readonly isFromWrap?: boolean;
   readonly own: SentBasis;
   readonly inherited: readonly SentBasis[];
   /** Whether `inherit: false` has left out the tags of inner entries. */

@@ -6,9 +6,6 @@ export interface MethodIdentity {
   readonly name: string;
 }
 
-/** Stands for any method of a replica with release 0.15.0, whose values do not say who has loaded them. */
-export const UNKNOWN_METHOD: MethodIdentity = { id: 0, name: '' };
-
 /** A read, or the value that it has loaded. Those of `wrap()` have no method. */
 export interface OfMethod {
   readonly method?: MethodIdentity | undefined;

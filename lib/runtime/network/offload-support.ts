@@ -23,7 +23,8 @@ async function detect(): Promise<Libc | string> {
   if ('bun' in process.versions || 'deno' in process.versions) return 'it needs Node.js';
   // koffi aborts the whole process if a thread is terminated while it calls back.
   if (!isMainThread) return 'it is unsafe in a worker thread';
-  if (isNetworkDenied()) return 'it needs --allow-net';
+  // Node.js cannot guard a foreign socket.
+  if (process.permission?.has('net') === false) return 'it needs --allow-net';
   let libc: Libc;
   try {
     libc = await openLibc();
@@ -35,11 +36,6 @@ async function detect(): Promise<Libc | string> {
   } catch (error) {
     return `the kernel refused it with ${(error as { code?: string }).code ?? String(error)}`;
   }
-}
-
-/** Node.js cannot guard a foreign socket. Versions without the flag know no such permission, and allow the network. */
-function isNetworkDenied(): boolean {
-  return process.permission?.has('net') === false && process.allowedNodeEnvironmentFlags.has('--allow-net');
 }
 
 /** Whether a run that a socket sends to itself arrives as its datagrams. */

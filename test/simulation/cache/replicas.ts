@@ -6,7 +6,7 @@ import { createDeployment, waitUntilWhole } from '../../support/nodes/deployment
 
 const CURRENT = { ...mainExports, ...runtimeExports, ...cacheExports };
 
-/** The variable names the folder `dist/lib` of release 0.15.0. */
+/** The variable names the folder `dist/lib` of the last release. */
 const folder = process.env.OLD_CACHE_RELEASE;
 const OLD = folder && {
   ...(await import(`${folder}/index.js`)),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runRandomFaults } from './random-faults.js';
 
-/** The variable names the entry point of release 0.15.0. Every fourth seed with patterns then has members that run it. */
+/** The variable names the entry point of the last release. Every fourth seed with patterns then has members that run it. */
 const OldNode = process.env.OLD_RELEASE && (await import(process.env.OLD_RELEASE)).GwyhNode;
 
 /** @param seedsWithPatterns further seeds for changing patterns alone. */

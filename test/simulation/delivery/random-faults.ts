@@ -10,7 +10,7 @@ const PATTERNS = ['p1', 'p2', 'p3', 'p4', 'p5'];
 /**
  * Runs 2 to 50 nodes at 0 to 30 % loss through three rounds of overlapping faults of 1 s to 30 min.
  * `isZoned` spreads them over 2 to 5 zones, and adds restricted events and faults of hubs.
- * `hasPatterns` gives them different and changing patterns. `OldNode` is the class of release 0.15.0, which some of the
+ * `hasPatterns` gives them different and changing patterns. `OldNode` is the class of the last release, which some of the
  * first nodes then run.
  * `hasSlowLinks` puts some of up to 24 nodes behind links of 0.5 to 2 Mbit/s, and overloads them. One round follows, which
  * meets their backlog.

@@ -20,7 +20,7 @@ export function createDeployment(seed: number, conditions = {}, options = {}, pa
   });
 }
 
-/** `Node` can be the class of release 0.15.0. Without `patterns`, the node handles everything. */
+/** `Node` can be the class of the last release. Without `patterns`, the node handles everything. */
 function createRecordingNode({ Node = GwyhNode, patterns = undefined, isGossipOnly = false, ...options }, instance) {
   const { network } = instance;
   const node = new Node(options);

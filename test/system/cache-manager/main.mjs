@@ -1,4 +1,4 @@
-// Runs the Keyv store on the lowest and the highest release of @nestjs/cache-manager 3 and 12, and on old Keyvs.
+// Runs the Keyv store on the lowest and the highest release of @nestjs/cache-manager 3 and 12.
 //
 //   npm run test:system -- cache-manager
 import assert from 'node:assert/strict';
@@ -12,15 +12,7 @@ import { GwyhKeyvStore } from 'nestjs-gwyh/cache';
 import { createTestCluster } from 'nestjs-gwyh/testing';
 import { install } from '../../support/package-commands.mjs';
 
-/** Of `@nestjs/cache-manager` and `keyv`. */
-const VERSIONS = [
-  ['3.0.0', '5'],
-  ['3', '5'],
-  ['12.0.0', '5'],
-  ['12', '5'],
-  ['3.0.0', '4.5.4'],
-  ['3.0.0', '5.0.0'],
-];
+const VERSIONS = ['3.0.0', '3', '12.0.0', '12'];
 
 async function check({ CacheModule, CACHE_MANAGER }) {
   const warnings = [];
@@ -55,19 +47,14 @@ async function check({ CacheModule, CACHE_MANAGER }) {
   }
 }
 
-for (const [version, keyv] of VERSIONS) {
+for (const version of VERSIONS) {
   // Inside the checkout, so that Nest and cache-manager resolve to the installed ones.
   const folder = mkdtempSync(join(import.meta.dirname, '../../../dist/cache-manager-'));
   try {
     writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true }));
-    await install(folder, [
-      `@nestjs/cache-manager@${version}`,
-      `keyv@${keyv}`,
-      '--legacy-peer-deps',
-      '--ignore-scripts',
-    ]);
+    await install(folder, [`@nestjs/cache-manager@${version}`, 'keyv@5', '--legacy-peer-deps', '--ignore-scripts']);
     await check(await import(pathToFileURL(createRequire(`${folder}/`).resolve('@nestjs/cache-manager'))));
-    console.log(`ok @nestjs/cache-manager@${version} keyv@${keyv}`);
+    console.log(`ok @nestjs/cache-manager@${version}`);
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -26,14 +26,6 @@ it.each([
   expect(Buffer.from(encode(topic, invalidation)).toString('hex')).toBe(hex.replaceAll(' ', ''));
 });
 
-it('reads the flags of a tracked transaction of release 0.15.0', () => {
-  expect(decode(Buffer.from('00002f6bffff03', 'hex')).invalidation).toEqual({
-    kind: 'key',
-    id: '/k',
-    isFollowed: true,
-  });
-});
-
 it('reads what it wrote, whatever follows', async () => {
   await fc.assert(
     fc.property(message, fc.uint8Array(), (sent, trailing) => {

@@ -15,7 +15,7 @@ function report(name, status = {}, { zone = 'east', skewMs = { min: -1, max: 1 }
       keyFingerprints: ['k1'],
       links: [],
       metrics: {},
-      instance: { libraryVersion: '0.16.0' },
+      instance: { libraryVersion: '0.17.0' },
       statistics: { patterns: [] },
       uptimeMs: 1_000,
       ...status,
@@ -31,15 +31,15 @@ const linesOf = (check, reports) =>
     .map(({ level, message }) => `${level}: ${message}`);
 
 it.each([
-  [{ libraryVersion: '0.15.0' }, false],
+  [{ libraryVersion: '0.16.0' }, false],
   [{ libraryVersion: '0.100.0' }, false],
   [{ libraryVersion: '1.0.0-rc.1' }, false],
-  [{ libraryVersion: '0.14.9' }, true],
+  [{ libraryVersion: '0.15.9' }, true],
   [{ libraryVersion: '0.9.1' }, true],
   [undefined, true],
 ])('a member with the instance %j is named as too old: %s', (instance, isOld) => {
   const status = isOld ? { instance, statistics: undefined } : { instance };
-  const failure = 'fail: Older than nestjs-gwyh 0.15.0, so messages can be lost: b.';
+  const failure = 'fail: Older than nestjs-gwyh 0.16.0, so messages can be lost: b.';
   expect(linesOf('versions', reportsOf([{}, status]))).toEqual(isOld ? [failure] : []);
 });
 

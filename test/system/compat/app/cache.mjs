@@ -4,16 +4,12 @@ import { NestFactory } from '@nestjs/core';
 import { Keyv } from 'keyv';
 import { GwyhNode } from 'nestjs-gwyh';
 import { GwyhCache, GwyhCached, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
-import manifest from 'nestjs-gwyh/package.json' with { type: 'json' };
 
 const inCache = (view, key, tags) => ({ fill: () => view.wrap(key, () => 1, { tags }), has: () => view.has(key) });
 
-/** 0.15.0 is older than @nestjs/cache-manager 12.0.6, which takes a store for a Keyv only if it has a `ttl`. */
-const AS_KEYV = manifest.version === '0.15.0' ? { ttl: undefined } : {};
-
 export const cacheModule = CacheModule.registerAsync({
   inject: [GwyhNode],
-  useFactory: node => ({ stores: [Object.assign(new GwyhKeyvStore(node), AS_KEYV)], namespace: 'pages', ttl: 600_000 }),
+  useFactory: node => ({ stores: [new GwyhKeyvStore(node)], namespace: 'pages', ttl: 600_000 }),
 });
 
 /** Two cached methods with one key. Each loads the value that its caller passes. */

@@ -9,13 +9,7 @@ import { appDirectory, compile, CURRENT, extractRelease } from '../installations
  * The examples that compile only after a step of docs/upgrading.md, as `{ page, replace, by }`. The step is applied to
  * the page's examples, so that it is tested too.
  */
-const UPGRADE_STEPS = [
-  {
-    page: 'docs/guides/websockets.md',
-    replace: 'createEmitter(node)',
-    by: "createEmitter(node, { key: 'socket.io' })",
-  },
-];
+const UPGRADE_STEPS = [];
 
 /** The release's own test helpers, which know what counts as an example in its manual. */
 const PAGES = 'test/repository/docs/pages.ts';

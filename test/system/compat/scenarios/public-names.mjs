@@ -5,9 +5,6 @@ import { CURRENT, entryPoints, readManifest, RELEASE, resolveDeclarations, VERSI
 /** Names that are gone on purpose. One that the released manual shows needs a step in docs/upgrading.md. */
 const REMOVED = [];
 
-/** The series of handlers that have had no message. Their metrics' types are still compared. */
-const IDLE = /^Prometheus gwyh_pattern_\w+\{.*direction="handled"/;
-
 const COMPILER_OPTIONS = { module: ts.ModuleKind.NodeNext, lib: ['lib.es2025.d.ts'], types: ['node'] };
 
 /** Every released entry point, export, public member of an exported class or type, and metric still exists. */
@@ -20,9 +17,7 @@ export async function publicNames(cluster) {
   }
   const released = names[RELEASE];
   assert.ok(released.includes('nestjs-gwyh type GwyhNodeOptions.keys'), 'the released types were not read');
-  const missing = released.filter(
-    name => !names[CURRENT].includes(name) && !REMOVED.includes(name) && !IDLE.test(name),
-  );
+  const missing = released.filter(name => !names[CURRENT].includes(name) && !REMOVED.includes(name));
   assert.ok(missing.length === 0, `Names of ${RELEASE} are missing:\n${missing.join('\n')}`);
   return `${released.length} names`;
 }

@@ -6,8 +6,6 @@ export async function sampleApp() {
   const directory = join(appDirectory(CURRENT), 'released-sample');
   await extractRelease(directory, ['sample-app', 'tsconfig.json']);
   await compile(join(directory, 'sample-app'));
-  // A step of docs/upgrading.md. The demo checks that no sender gets its own event.
-  const variables = { GWYH_DELIVER_TO_SELF: 'false' };
-  await run(process.execPath, ['dist/sample-app/demo/main.js', '--once'], { cwd: directory, variables });
+  await run(process.execPath, ['dist/sample-app/demo/main.js', '--once'], { cwd: directory });
   return 'compiled and ran';
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../cluster.mjs';
-import { CURRENT, VERSIONS } from '../installations.mjs';
+import { VERSIONS } from '../installations.mjs';
 
 /** Enough for each replica to be the home of some. */
 const KEYS = 20;
@@ -23,6 +23,7 @@ export async function sharedLoads(cluster) {
       }
     }
   });
+  await checkMethods(...nodes);
   for (const [writer, reader] of [nodes, nodes.toReversed()]) {
     for (let i = 0; i < KEYS; i++) {
       const key = `changed/${writer.name}/${i}`;
@@ -31,28 +32,22 @@ export async function sharedLoads(cluster) {
       assert.equal(await reader.call('read', key, 'new'), 'new');
     }
   }
-  await checkMethods(...nodes, ...(await cluster.add(replicaOf(CURRENT))));
   return `${2 * KEYS} shared loads, and two methods with one key`;
 }
 
-/** The release does not say which method has loaded a value, but it can be the home of one that does. */
-async function checkMethods(old, first, second) {
-  let shared = 0;
-  for (let i = 0; shared < KEYS; i++) {
-    assert.ok(i < 10 * KEYS, `Only ${shared} of ${i} loads were shared.`);
-    const key = `user/${i}`;
-    await old.call('readMethod', 'login', key, 'hash');
-    // This fetches the release's value, which no method may then hit.
-    const isFetched = (await first.call('read', key, 'profile')) === 'hash';
-    assert.equal(await first.call('readMethod', 'profile', key, 'profile'), 'profile');
-    const profile = await second.call('readMethod', 'profile', key, 'profile, loaded again');
-    assert.match(profile, /^profile/);
-    if (isFetched && profile === 'profile') shared++;
-    assert.equal(await second.call('readMethod', 'login', key, 'own hash'), 'own hash');
-
-    await [old, first][i % 2].call('invalidateKey', key);
-    assert.equal(await second.call('readMethod', 'profile', key, 'new profile'), 'new profile');
-    assert.equal(await first.call('readMethod', 'login', key, 'new hash'), 'new hash');
-    assert.equal(await old.call('readMethod', 'profile', key, 'own profile'), 'own profile');
+/** Two methods with one key share their loads across the versions, and never get each other's value. */
+async function checkMethods(loader, reader) {
+  for (let i = 0; i < KEYS; i++) {
+    const key = `user/${loader.name}/${i}`;
+    assert.equal(await loader.call('readMethod', 'login', key, 'hash'), 'hash');
+    assert.equal(await reader.call('readMethod', 'profile', key, 'profile'), 'profile');
+    assert.equal(await reader.call('readMethod', 'login', key, 'loaded again'), 'hash');
+    assert.equal(await loader.call('readMethod', 'profile', key, 'loaded again'), 'profile');
+  }
+  for (let i = 0; i < KEYS; i++) {
+    const key = `user/${loader.name}/${i}`;
+    await loader.call('invalidateKey', key);
+    assert.equal(await reader.call('readMethod', 'login', key, 'new hash'), 'new hash');
+    assert.equal(await loader.call('readMethod', 'profile', key, 'new profile'), 'new profile');
   }
 }

@@ -31,22 +31,16 @@ async function receive(invalidation, topic = 'cache') {
 }
 
 describe('an invalidation', () => {
-  it('reaches only the caches of its type, and is counted unless it is an alias or a request', async () => {
+  it('reaches only the caches of its type, and is counted unless it is a request', async () => {
     const store = new GwyhKeyvStore(node, { invalidateOnSet: false });
     await store.set('k', 'old');
-    const aliasFlags = 0b101;
     const kept = [];
-    for (const act of [
-      () => cache.clear(),
-      () => receive(ALL),
-      () => receive(Uint8Array.of(...encode('cache', ALL), aliasFlags)),
-      () => ask('invalidate', encode('cache', ALL)),
-    ]) {
+    for (const act of [() => cache.clear(), () => receive(ALL), () => ask('invalidate', encode('cache', ALL))]) {
       await fill();
       await act();
       kept.push(cache.has('k'));
     }
-    expect([kept, await store.has('k')]).toEqual([[false, false, true, false], true]);
+    expect([kept, await store.has('k')]).toEqual([[false, false, false], true]);
     expect(partsOf(cache).client.bus.status()[0]).toMatchObject({ invalidationsSent: 1, invalidationsReceived: 1 });
   });
 

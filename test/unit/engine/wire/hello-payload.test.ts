@@ -14,10 +14,10 @@ const ADVERTISED = Uint8Array.of(192, 0, 2, 1, 0x1b, 0x39);
 
 describe('the handshake payload', () => {
   it.each([
-    [{}, 1_491],
-    [{ usesBridges: true }, 2_003],
-    [{ isObserver: true }, 1_122],
-  ])('with %j is an array of zone, incarnation, endpoint, the bits of 0.15.0 and the release', (traits, bits) => {
+    [{}, 0],
+    [{ usesBridges: true }, 512],
+    [{ isObserver: true }, 32],
+  ])('with %j is an array of zone, incarnation, endpoint, the bits and the release', (traits, bits) => {
     const bytes = encodeHelloPayload({ ...HELLO, ...traits });
     const release = Number(manifest.version.split('.')[1]);
     expect(decode(bytes)).toEqual(['eu-west-1', 1_700_000_000_000, ADVERTISED, bits, release]);
@@ -46,8 +46,9 @@ describe('the handshake payload', () => {
     });
   });
 
-  it('of release 0.15.0 has no release', () => {
-    expect(decodeHelloPayload(encode(['eu-west-1', 1_700_000_000_000, ADVERTISED, 1_491]))).toEqual(HELLO);
+  it('of release 0.16.0 has further bits, which are ignored', () => {
+    const read = bits => decodeHelloPayload(encode(['eu-west-1', 1_700_000_000_000, ADVERTISED, bits, 16]));
+    expect([1_491, 1_122].map(read)).toEqual([HELLO, { ...HELLO, isObserver: true }]);
   });
 
   it('counts as unadvertised with an endpoint that must not be dialled', () => {

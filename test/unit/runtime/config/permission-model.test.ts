@@ -7,8 +7,9 @@ function startWith(...flags) {
 }
 
 it('a start that the permission model denies names the flags that it needs', () => {
-  const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';
-  expect(startWith(flag, '--allow-fs-read=*')).toMatch(/^Error: nestjs-gwyh cannot load .* needs --allow-addons/m);
+  expect(startWith('--permission', '--allow-fs-read=*')).toMatch(
+    /^Error: nestjs-gwyh cannot load .* needs --allow-addons/m,
+  );
 });
 
 it('a start with --no-addons says that addons are disabled, and does not blame a bundler', () => {

@@ -4,7 +4,6 @@ import {
   encodeGroupMessage,
   groupHandlerName,
   encodeNumber,
-  HANDS_OVER,
 } from '../../../../lib/runtime/messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { WaitingLine } from '../../../../lib/runtime/messaging/waiting-line.js';
@@ -105,7 +104,7 @@ export class GroupLab extends Lab {
 
   addEmitter() {
     const member = this.add({ names: null });
-    member.send('groupRegister', 0, HANDS_OVER);
+    member.send('groupRegister', 0);
     member.take('groupRegistered');
     return member;
   }

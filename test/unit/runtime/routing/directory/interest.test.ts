@@ -35,16 +35,15 @@ it('a message without a pattern matches every listener', () => {
 });
 
 describe('an announced interest', () => {
-  it('is read as it was written, with the revision that release 0.15.0 requires', () => {
+  it('is read as it was written, without any further element', () => {
     const json = [
       100,
       [
         ['', 2, ['a'], ['b.*']],
         ['channel', 0],
       ],
-      5,
     ];
-    expect(Interest.parse(json).toJSON()).toEqual(json);
+    expect(Interest.parse([...json, 5]).toJSON()).toEqual(json);
   });
 
   it.each([
