@@ -47,8 +47,8 @@ describe('the handshake payload', () => {
   });
 
   it('of release 0.16.0 has further bits, which are ignored', () => {
-    const read = bits => decodeHelloPayload(encode(['eu-west-1', 1_700_000_000_000, ADVERTISED, bits, 16]));
-    expect([1_491, 1_122].map(read)).toEqual([HELLO, { ...HELLO, isObserver: true }]);
+    const payloads = [1_491, 1_122].map(bits => encode(['eu-west-1', 1_700_000_000_000, ADVERTISED, bits, 16]));
+    expect(payloads.map(decodeHelloPayload)).toEqual([HELLO, { ...HELLO, isObserver: true }]);
   });
 
   it('counts as unadvertised with an endpoint that must not be dialled', () => {
