@@ -74,9 +74,9 @@ export class Delivery implements MemberListener {
     this.serviceReceiver = new ServiceReceiver(parts, (from): number | undefined =>
       from === sender.self ? replicas.deliveredToSelf : this.receiver.deliveredFrom(from),
     );
-    this.outcomes = new ReplicaOutcomes(parts, pacer, this.groupSender.budget, this.serviceReceiver);
+    const { budget, room, dispatcher } = this.groupSender.events;
+    this.outcomes = new ReplicaOutcomes(parts, pacer, budget, room, this.serviceReceiver);
     const replicas = new ServiceSender(parts, sender, pacer, this.outcomes, this.serviceReceiver);
-    const { dispatcher } = this.groupSender.events;
     this.order = new ServiceOrder(parts, dispatcher, replicas);
     dispatcher.order = this.order;
     sender.isHeld = (entry, to) => this.order.holdsPlainEvent(entry, to);

@@ -9,9 +9,9 @@ const TEXT = 'x'.repeat(30_000);
 /** Room for about 130 jobs with that text. */
 const SMALL_QUEUE = { maxSendQueueBytes: 4_194_304 };
 
-async function start(options = {}) {
+async function start(options = {}, handlers = []) {
   const cluster = Object.assign(createAppCluster(), { stepMs: 1_000 });
-  const shop = await startApp(cluster, 'shop', [], { hasDeadLetters: false, ...options });
+  const shop = await startApp(cluster, 'shop', handlers, { hasDeadLetters: false, ...options });
   async function startWorker(service, extras = { queue: service }, pattern = 'job') {
     const ids = [];
     const handler = on(pattern, extras, ({ id }) => void ids.push(id));
@@ -112,14 +112,32 @@ describe.each([
     expect([worker.ids.toSorted((a, b) => a - b), shop.warnings]).toEqual([succeeded, []]);
   });
 
-  it('makes way for the jobs of a group that has a worker', async () => {
+  describe.each([false, true])('with dead letters: %s', hasDeadLetters => {
+    it.each([
+      ['the jobs of a group that has a worker', { queue: 'reports' }, client => client],
+      ['the events for a running service', {}, client => client.forService('reports')],
+      ['confirmed events', {}, client => client.forService('reports', { confirm: true })],
+    ])('makes way for %s', async (_others, others, otherClientOf) => {
+      const { cluster, shop, client, flood, startWorker } = await stopWorker({ ...SMALL_QUEUE, hasDeadLetters });
+      const reports = await startWorker('reports', others, 'report');
+      await flood(200, client);
+      expect((await flood(100, otherClientOf(shop.client), 'report')).errors).toEqual([]);
+      await cluster.pass(11_000);
+      expect(reports.ids).toEqual(numbers(100));
+      expect(shop.warnings).toContainEqual(expect.stringMatching(/"mail".*the send queue is full/));
+    });
+  });
+
+  it.each([
+    ['group', { queue: 'reports' }, client => client],
+    ['service', {}, client => client.forService('reports')],
+  ])('makes way for a %s that is being restarted', async (_others, others, otherClientOf) => {
     const { cluster, shop, client, flood, startWorker } = await stopWorker(SMALL_QUEUE);
-    const reports = await startWorker('reports', undefined, 'report');
+    await (await startWorker('reports', others, 'report')).stop();
+    await cluster.pass(1_000);
     await flood(200, client);
-    expect((await flood(100, shop.client, 'report')).errors).toEqual([]);
-    await cluster.pass(3_000);
-    expect(reports.ids).toEqual(numbers(100));
-    expect(shop.warnings).toContainEqual(expect.stringMatching(/"mail".*other groups need the room/));
+    expect((await flood(30, otherClientOf(shop.client), 'report')).errors).toEqual([]);
+    expect((await startWorker('reports', others, 'report')).ids).toEqual(numbers(30));
   });
 });
 
@@ -157,4 +175,31 @@ it('a removed group does not keep an event from a group that has a worker', asyn
     expect(await settle(cluster, outcomeOf(shop.client.emit('job', { id, TEXT })))).toBe('done');
   await cluster.pass(1_000);
   expect(worker.ids).toEqual(numbers(200));
+});
+
+it.each(['another service', 'the sender', "the group's service"])(
+  'a removed group does not keep an event from a plain handler in %s, and its own loss is logged',
+  async place => {
+    const ownIds = [];
+    const ownHandlers = place === 'the sender' ? [on('job', {}, ({ id }) => void ownIds.push(id))] : [];
+    const { cluster, shop, startWorker } = await start(SMALL_QUEUE, ownHandlers);
+    await (await startWorker('old')).stop();
+    const isAddressed = place === "the group's service";
+    const { ids } = place === 'the sender' ? { ids: ownIds } : await startWorker(isAddressed ? 'old' : 'search', {});
+    const client = isAddressed ? shop.client.forService('old') : shop.client;
+    for (const id of numbers(200))
+      expect(await settle(cluster, outcomeOf(client.emit('job', { id, TEXT })))).toBe('done');
+    await cluster.pass(1_000);
+    expect(ids).toEqual(numbers(200));
+    expect(shop.warnings).toContainEqual(expect.stringMatching(/"old".*did not run.*no member is running/));
+  },
+);
+
+it('two stopped groups of one pattern keep the jobs whose emits have succeeded', async () => {
+  const { shop, flood, startWorker } = await start(SMALL_QUEUE);
+  const groups = ['mail', 'long-term-archive'];
+  for (const group of groups) await (await startWorker(group)).stop();
+  const { succeeded } = await flood(200);
+  for (const group of groups) expect((await startWorker(group)).ids).toEqual(succeeded);
+  expect(shop.warnings).toEqual([]);
 });

@@ -6,7 +6,7 @@ import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import { AdoptionReports } from './adoption-reports.js';
 import { DeadLetterForwarder } from './dead-letter-forwarder.js';
 import { Dispatcher, type DispatcherHost, type DispatcherParts } from './dispatcher.js';
-import { EventRoom, explainFull } from './event-room.js';
+import { EventRoom } from './event-room.js';
 import { KeyOrder } from './key-order.js';
 import type { Destination, KnownGroups } from '../base/known-groups.js';
 import type { LostEvents } from '../base/lost-events.js';
@@ -59,7 +59,7 @@ export class OwnedEvents {
   admit(to: Destination, emitted: GroupEvent, now: number): OutgoingEvent | undefined {
     const event = this.create(to, emitted, now);
     this.counters.groupEventsSent++;
-    if (!this.room.make(event)) return void this.report(event, 'full', undefined, explainFull(this.keys.find(event)));
+    if (!this.room.make(event)) return void this.report(event, 'full', undefined, this.room.explainRefusal(event));
     this.charge(event, now);
     event.tracker?.copies.add(event);
     return event;
@@ -74,9 +74,11 @@ export class OwnedEvents {
     return event;
   }
 
-  hasRoomFor(messages: readonly GroupMessage[]): boolean {
+  /** Returns whether another node's events fit, after giving up those of absent groups if necessary. */
+  makeRoomFor(messages: readonly GroupMessage[]): boolean {
     const bytes = messages.reduce((sum, { payload }) => sum + payload.length + EVENT_OVERHEAD_BYTES, 0);
-    return messages.length === 0 || this.budget.admits(this.routes.forAdopted(messages[0]!), bytes);
+    const route = messages[0] && this.routes.forAdopted(messages[0]);
+    return route === undefined || this.room.takeFromAbsent(route, bytes, this.room.isAbsent(route));
   }
 
   /** Whether a member other than this node could run an adopted event. */

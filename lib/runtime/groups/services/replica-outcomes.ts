@@ -14,6 +14,7 @@ import {
 import type { Consumer } from '../../delivery/pacing/consumer.js';
 import type { Pacer } from '../../delivery/pacing/pacer.js';
 import type { ServiceReceiver } from '../../delivery/receiving/service-receiver.js';
+import type { EventRoom } from '../owner/event-room.js';
 import { WindowedConsumer, type ConsumerParts } from '../base/windowed-consumer.js';
 
 /** A closing emitter asks its replicas at this interval which events they have, ms. */
@@ -101,6 +102,7 @@ export class ReplicaOutcomes {
     private readonly parts: ReplicaOutcomesParts,
     private readonly pacer: Pacer,
     private readonly budget: MemoryBudget,
+    private readonly room: EventRoom,
     private readonly receiver: ServiceReceiver,
   ) {
     parts.messenger.on([Kind.eventOutcome], ({ from, id, body }) => {
@@ -119,7 +121,7 @@ export class ReplicaOutcomes {
     const { replicas, parts, budget } = this;
     const replica = replicas.get(id) ?? put(replicas, id, new Replica(id, parts, budget, this.receiver));
     this.total++;
-    if (!budget.admits(replica, event.bytes)) {
+    if (!this.room.takeFromAbsent(replica, event.bytes)) {
       this.skip(event, id, 'full');
       return undefined;
     }
