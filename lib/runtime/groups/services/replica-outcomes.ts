@@ -169,13 +169,10 @@ export class ReplicaOutcomes {
     }
   }
 
-  /** The stream to the member was discarded, and outcomes with it. */
+  /** The stream to the member was discarded, and outcomes with it. One that has left needs none of its events. */
   abandoned(id: NodeId): void {
     const hasLeft = this.parts.engine.member(id)?.state === 'left';
-    for (const event of this.eventsAt(id)) {
-      if (hasLeft && event.entry.members.get(id) !== 'sent') this.receiveOutcome(id, event.id, 'refused');
-      else this.lose(event, id, 'memberLost');
-    }
+    for (const event of this.eventsAt(id)) this.lose(event, id, hasLeft ? 'refused' : 'memberLost');
     this.replicas.delete(id);
   }
 
@@ -232,7 +229,7 @@ export class ReplicaOutcomes {
     this.parts.scheduler.after(this.checkTimer, this.isReleasing ? CLOSING_CHECK_MS : KEEP_ALIVE_MS);
   }
 
-  private lose(event: LoggedEvent, id: NodeId, reason: GwyhUndeliveredReason): void {
+  private lose(event: LoggedEvent, id: NodeId, reason: GwyhUndeliveredReason | 'refused'): void {
     const { entry } = event;
     if (entry.members.get(id) !== 'sent') entry.members.set(id, 'skipped');
     this.remove(event, this.replicas.get(id)!);
