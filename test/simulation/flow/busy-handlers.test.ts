@@ -153,7 +153,8 @@ it("a backlog of a node's own events slows its loop too", async () => {
   })();
   await cluster.pass(1_000);
   expect(worker.started.length).toBeGreaterThan(500);
-  expect(sent - worker.started.length).toBeLessThan(400);
+  // About a second of work, as at any listener.
+  expect(sent - worker.started.length).toBeLessThan(1_200);
 });
 
 it('handlers get as much time as the rest of a busy process', async () => {
