@@ -34,7 +34,10 @@ interface Share {
 export class BacklogShares {
   private readonly shares = new Map<NodeId, Share>();
 
-  constructor(private readonly maxBytes: number) {}
+  constructor(
+    private readonly maxBytes: number,
+    private readonly self: NodeId,
+  ) {}
 
   get isEmpty(): boolean {
     return this.shares.size === 0;
@@ -50,7 +53,9 @@ export class BacklogShares {
     share.waitedAt = now;
     count(share, queue, event, 1);
     const isBurst = share.waitingEvents >= BURST_EVENTS || share.waitingSegments >= BURST_SEGMENTS;
-    const isMany = (isBurst && queue.knowsItsRate) || backlogBytes >= this.maxBytes / 8;
+    // Own handlers that have finished nothing may be waiting for the emitting code, or for a test to advance its timers.
+    const knowsRate = queue.knowsItsRate && (event.origin.id !== this.self || queue.finishedPerSecond > 0);
+    const isMany = (isBurst && knowsRate) || backlogBytes >= this.maxBytes / 8;
     if (wasLimited || !isMany || queue.isStuck(now, STOP_SLOWING_MS)) return false;
     share.isSlowed = true;
     return true;

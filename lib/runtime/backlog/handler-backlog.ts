@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { BroadcastMeta, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
 import { type Clock, describeValue, hasRoom, type Log, maskKey, ThrottledWarning } from '../../shared/index.js';
 import type { IncomingGroupEvent } from '../routing/directory/own-groups.js';
@@ -12,8 +13,17 @@ export const ENTRY_BYTES = 512;
 
 const CHECK_MS = 100;
 
+/** The queue that a running handler has waited in. One that starts at once has none, and does not pay for a context. */
+const callersQueue = new AsyncLocalStorage<HandlerQueue>();
+
+/** The number of events that wait for the calling handler to end, if it has had to wait itself. */
+export function countWaitingForCaller(): number {
+  return callersQueue.getStore()?.length ?? 0;
+}
+
 /** What a backlog needs from its node. */
 export interface BacklogHost {
+  readonly id: NodeId;
   readonly clock: Clock;
   readonly scheduler: HandlerScheduler;
   isClosed(): boolean;
@@ -49,7 +59,7 @@ export class HandlerBacklog {
   ) {
     // `missed` is about broadcasts, so the events of groups are never overdue.
     this.loop = new LoopQueue(isForGroups ? Infinity : undefined);
-    this.shares = new BacklogShares(maxBytes);
+    this.shares = new BacklogShares(maxBytes, host.id);
     this.overflow = new ThrottledWarning(logger, 'GWYH_EVENT_MISSED');
     this.overdue = new ThrottledWarning(logger, 'GWYH_EVENT_MISSED');
   }
@@ -191,7 +201,8 @@ export class HandlerBacklog {
     if (this.isClearing) return this.drop(queue, event);
     this.release(queue, event);
     // An event that has waited for the application to start keeps that allowance in its next queues.
-    this.proceed(event, event.run!, Math.min(this.host.clock.now(), event.since + queue.extraWaitMs));
+    const since = Math.min(this.host.clock.now(), event.since + queue.extraWaitMs);
+    callersQueue.run(queue, () => this.proceed(event, event.run!, since));
   }
 
   private proceed(event: WaitingEvent, run: () => void, since = event.since): void {

@@ -8,9 +8,6 @@ const QUANTUM_MS = 1;
 /** What a start costs at least, ms. */
 const MIN_START_MS = 0.01;
 
-/** An own emit waits once so many of this node's own events wait for the event loop. */
-const MAX_OWN_WAITING = 128;
-
 /** A queue whose next handler could start, but for the event loop. */
 export interface ReadyQueue {
   /** The time that its handlers have taken beyond their share, ms. Owned by the scheduler. */
@@ -102,7 +99,7 @@ export class HandlerScheduler {
   private isResuming = false;
   private isCallingDeferred = false;
 
-  constructor(private readonly clock: SliceClock) {
+  constructor(clock: SliceClock) {
     this.slice = new TimeSlice(clock, {
       hasInput: () => this.source?.hasInput() ?? false,
       resume: () => this.resume(),
@@ -187,12 +184,6 @@ export class HandlerScheduler {
   /** Has `startNext()` called when it is the queue's turn. Requires that no handler may start now. */
   wait(queue: ReadyQueue): void {
     this.ready.add(queue);
-  }
-
-  /** Backpressure for a node's events to itself. Resolves once those that wait now have started, if they are many. */
-  whenCaughtUp(self: NodeId): Promise<void> | undefined {
-    if ((this.senders.get(self)?.length ?? 0) < MAX_OWN_WAITING) return undefined;
-    return new Promise(resolve => this.waitInOrder(self, { start: resolve, since: this.clock.now() }));
   }
 
   /** The deferred messages came before whatever the caller has, so they take their places first. */

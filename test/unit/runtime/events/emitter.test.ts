@@ -77,13 +77,6 @@ describe('with deliverToSelf', () => {
     await Promise.resolve();
     expect(lab.sequences).toEqual([1, 4, 5, 6]);
   });
-
-  it.each([true, false])('an emit waits for the own handlers: %s', deliverToSelf => {
-    const { lab } = start({ deliverToSelf }, 1);
-    const whenCaughtUp = vi.spyOn(lab.parts.handlerScheduler, 'whenCaughtUp');
-    lab.emit();
-    expect(whenCaughtUp.mock.calls).toEqual(deliverToSelf ? [[lab.self.id]] : []);
-  });
 });
 
 it('the pump learns whether a message is an event, or belongs to a channel', () => {

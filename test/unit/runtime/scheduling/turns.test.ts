@@ -204,17 +204,6 @@ describe('the scheduler', () => {
     ]);
   });
 
-  it('makes a node wait for its own events once 128 are queued', async () => {
-    run(30);
-    times(127, () => scheduler.waitInOrder('self', { start: note('event') }));
-    expect(scheduler.whenCaughtUp('self')).toBeUndefined();
-    scheduler.waitInOrder('self', { start: note('event') });
-    const caughtUp = scheduler.whenCaughtUp('self').then(() => steps.length);
-    await Promise.resolve();
-    reopen();
-    expect(await caughtUp).toBe(128);
-  });
-
   it('tells the source before waiting handlers start, and when it takes messages again', () => {
     scheduler.source = { hasInput: () => false, beforeHandlers: note('before'), afterHandlers: note('after') };
     handle(30);
