@@ -56,6 +56,10 @@ export class Reconnector {
     return this.forgotten.some(member => member.id === id);
   }
 
+  private get members(): Member[] {
+    return [...this.table.lost(), ...this.forgotten];
+  }
+
   private consider(now: number): void {
     const { table } = this;
     table.forgetOld(now);
@@ -71,17 +75,16 @@ export class Reconnector {
     const isRandomDue =
       randomUnit(random) < Math.min(MAX_REDIAL_PROBABILITY, (lost / alive) * (CONSIDER_MS / REDIAL_MS));
     if (position >= lost && !isRandomDue) return;
-    const members = [...table.lost(), ...this.forgotten];
-    const recent = this.recentlyLost(members, ASSIGNED_LOST_MEMBERS * alive, now);
+    const recent = this.recentlyLost(now, ASSIGNED_LOST_MEMBERS * alive);
     for (let rank = position; rank < recent.length; rank += alive) this.dial(recent[rank]!, now);
     if (!isRandomDue) return;
-    const member = members[randomUint32(random) % lost]!;
+    const member = this.members[randomUint32(random) % lost]!;
     if (now - member.changedAt <= LONG_LOST_MS || randomUnit(random) * LONG_LOST_FACTOR < 1) this.dial(member, now);
   }
 
   /** Up to `max` members, latest loss first, one per vacant address: a crash loop must not take every place. */
-  private recentlyLost(members: readonly Member[], max: number, now: number): Member[] {
-    const candidates = members.filter(({ changedAt }) => now - changedAt <= LONG_LOST_MS);
+  recentlyLost(now: number, max = Infinity): Member[] {
+    const candidates = this.members.filter(({ changedAt }) => now - changedAt <= LONG_LOST_MS);
     const taken = new Set<string>();
     const recent: Member[] = [];
     for (const member of candidates.sort((a, b) => b.changedAt - a.changedAt)) {

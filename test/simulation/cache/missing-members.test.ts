@@ -51,3 +51,26 @@ it.each([
   const { readFor } = await start(HOSTS.slice(0, 1), peers);
   expect(await readFor(3 * MINUTE)).toSatisfy(isExpected);
 });
+
+it.each([
+  ['an even split', { size: 4, cutOff: 2, leaving: 1, partitionMs: 20_000 }],
+  ['the isolation of one replica, which forgets all others', { size: 4, cutOff: 1, leaving: 2, partitionMs: 90_000 }],
+  ['a split with one survivor on its other side', { size: 24, cutOff: 21, leaving: 2, partitionMs: 30_000 }],
+  ['a split with more leaves than fit a datagram', { size: 40, cutOff: 3, leaving: 32, partitionMs: 60_000 }],
+])('replicas that have left during %s are not missed after it, despite packet loss', async (_name, scenario) => {
+  const { size, cutOff, leaving, partitionMs } = scenario;
+  const hosts = Array.from({ length: size }, (_, i) => `10.9.0.${i + 1}`);
+  const { cluster, instances, caches, readFor } = await start(hosts, hosts.slice(0, 1));
+  cluster.network.partition(hosts.slice(0, cutOff));
+  await cluster.pass(12_000, 1_000);
+  for (const { node } of instances.slice(-leaving)) await cluster.outcome(node.close());
+  await cluster.pass(partitionMs - 12_000, 1_000);
+  cluster.network.conditions = () => ({ latencyMs: 1, loss: 0.1 });
+  cluster.network.heal();
+  await cluster.pass(MINUTE, 1_000);
+  cluster.network.conditions = () => ({ latencyMs: 1 });
+  await cluster.pass(90_000, 1_000);
+  const readers = caches.slice(0, cutOff);
+  await readFor(2 * MINUTE, readers);
+  expect(readers.map(cache => cache.stats().loads)).toEqual(readers.map(() => ROWS.length));
+});
