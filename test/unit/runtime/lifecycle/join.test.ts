@@ -62,3 +62,27 @@ it('a single replica warns once, and again each minute when a silent seed is lis
   await cluster.pass(120_000, 5_000);
   expect(cluster.warnings.slice(1)).toEqual(Array(2).fill(expect.stringContaining('No response from the seeds')));
 });
+
+it.each([
+  ['its seed', { peers: ['10.9.0.1:6969'] }, { peers: [] }],
+  ['the instance that had contacted it', { peers: undefined }, { peers: ['10.9.0.2:6969'] }],
+])('a survivor does not warn after %s has stopped gracefully', async (_name, own, others) => {
+  const cluster = new NodeCluster();
+  const [, other] = await cluster.add([
+    { bind: '10.9.0.2:6969', ...own },
+    { bind: '10.9.0.1:6969', ...others },
+  ]);
+  await cluster.outcome(other.close());
+  await cluster.pass(150_000, 5_000);
+  expect(cluster.warnings).toEqual([]);
+});
+
+it('a survivor warns of a seed that has crashed, also if another instance has stopped since', async () => {
+  const cluster = new NodeCluster();
+  const [, , other] = await cluster.add(3);
+  cluster.instances[0].crash();
+  await cluster.pass(30_000, 1_000);
+  await cluster.outcome(other.close());
+  await cluster.pass(60_000, 5_000);
+  expect(cluster.warnings).toContainEqual(expect.stringContaining('No response from the seeds'));
+});

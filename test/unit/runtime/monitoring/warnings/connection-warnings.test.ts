@@ -15,7 +15,7 @@ function start(options: GwyhNodeOptions = {}, { isSingle = false, hasJoined = fa
   const logger = { log: () => undefined, error: () => undefined, warn: (message: string) => void warned.push(message) };
   return new ConnectionWarnings(
     resolveSettings({ network, logger, ...options }, {}),
-    () => hasPeers,
+    () => !hasPeers,
     () => port,
     () => isSingle,
     () => hasJoined,
