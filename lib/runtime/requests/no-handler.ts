@@ -16,11 +16,21 @@ export function noHandlerError(parts: NoHandlerParts, query: Query, member: Node
   const { handler, service } = query;
   const asked = member === undefined ? membersOf(parts, service) : [member];
   const reason = asked.some(id => isRunning(parts, query, id)) ? 'unknownPattern' : 'noMember';
+  const lost = member === undefined && reason === 'noMember' ? explainLostServer(parts, query) : undefined;
   const problem =
     service === undefined || member !== undefined
       ? 'no matching member serves this name. Check the name, and any zones or tags.'
       : explainForService(parts, service, reason === 'unknownPattern');
-  return new GwyhNoHandlerError(handler.name, member, problem, member && parts.labels.labelOf(member), reason);
+  return new GwyhNoHandlerError(handler.name, member, lost ?? problem, member && parts.labels.labelOf(member), reason);
+}
+
+/** The name is right if a member that is down has served it. */
+function explainLostServer({ directory, engine, labels, router }: NoHandlerParts, query: Query): string | undefined {
+  const lost = [...directory.absent].findLast(id => {
+    const member = engine.member(id);
+    return member?.state === 'down' && !directory.isEnding(id) && router.matches(query, member);
+  });
+  return lost && `node ${labels.labelOf(lost)} served this name, but has crashed or is unreachable.`;
 }
 
 function explainForService({ directory }: NoHandlerParts, service: string, runs: boolean): string {

@@ -92,3 +92,29 @@ describe('a server that blocks its event loop until it is down is waited for', (
     expect(callWhileBlocked(lab, successor)).toEqual(['ok', 'ok']);
   });
 });
+
+describe('a caller that cannot reach a server is not told to check the name', () => {
+  it('if it has lost all members', async () => {
+    const { network, servers, send } = await startLab(1);
+    network.partition([servers[0].endpoint.address]);
+    network.advance(60_000);
+    const call = send();
+    network.advance(300);
+    expect(call).toMatchObject({
+      end: 'GwyhMemberLostError',
+      message: expect.stringContaining('no matching member answers'),
+    });
+  });
+
+  it('if other members remain', async () => {
+    const { network, servers, send } = await startLab([{}, { serves: false }]);
+    network.partition([servers[0].endpoint.address]);
+    network.advance(60_000);
+    const calls = [send(), send({}, { name: 'jbo' })];
+    network.advance(300);
+    expect(calls).toMatchObject([
+      { end: 'GwyhNoHandlerError', message: expect.stringContaining('has crashed or is unreachable') },
+      { end: 'GwyhNoHandlerError', message: expect.stringContaining('Check the name') },
+    ]);
+  });
+});

@@ -43,7 +43,7 @@ export class JoinProgress implements MemberListener {
 
   constructor(
     private readonly engine: GwyhEngine,
-    private readonly state: JoinState,
+    readonly state: JoinState,
     private readonly scheduler: Scheduler,
     private readonly drain: () => void,
   ) {

@@ -103,7 +103,9 @@ export class Router {
     if (others.some(({ health }) => health.path !== 'lost')) return 'silent';
     if (this.hasLingering(query, excluded)) return 'down';
     if (isRecent || this.fetchProfiles(query, now)) return 'unknown';
-    return others.length > 0 ? 'unreachable' : 'none';
+    // A node that is cut off cannot know what its cluster serves.
+    const isCutOff = this.join.state.hasLostAllMembers && !this.reachability.hasLastLostEnded;
+    return others.length > 0 || isCutOff ? 'unreachable' : 'none';
   }
 
   /** See `Balancer.chooseInstead()`. */
