@@ -2,6 +2,7 @@ import type { ReplaySubject } from 'rxjs';
 import type { GwyhNode } from '../../runtime/index.js';
 import { followStatus, type GwyhStatus } from '../monitoring/gwyh.events.js';
 import { type Expectation, InFlight, type TransportInternals, transportInternalsOf } from '../../runtime/internal.js';
+import { watchHttpRequests } from '../internals/http-requests.js';
 import { stopOnUnhandledSigterm } from '../shutdown/unhandled-sigterm.js';
 
 interface Attachment {
@@ -14,6 +15,8 @@ export class ClientConnection {
   /** Messages that have not reached the node yet: they wait for the connection or for an async serializer. */
   readonly preparing = new InFlight();
   isConnected = false;
+  /** Watches from the start, because a route may be the first to use the client's own node. */
+  private readonly isServer: (() => boolean) | undefined;
   private current: Attachment | undefined;
   private endStatus: (() => void) | undefined;
   private ignoreSigterm: (() => Promise<void>) | undefined;
@@ -30,7 +33,9 @@ export class ClientConnection {
     readonly connect: () => Promise<void>,
     private readonly expected: readonly Expectation[],
     private readonly closeOwnNode?: () => Promise<void>,
-  ) {}
+  ) {
+    this.isServer = closeOwnNode && watchHttpRequests();
+  }
 
   get node(): GwyhNode {
     return (this.current ?? this.attach()).node;
@@ -54,6 +59,7 @@ export class ClientConnection {
     const node = this.getNode();
     transportInternalsOf(node).expectGroups(this.expected);
     this.current = { node, internals: transportInternalsOf(node) };
+    if (this.isServer !== undefined) this.current.internals.setServerCheck(this.isServer);
     if (this.closeOwnNode !== undefined)
       this.ignoreSigterm = stopOnUnhandledSigterm({ node, close: this.closeOwnNode });
     return this.current;

@@ -2,6 +2,7 @@ import { type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js'
 import { GwyhClosedError, GwyhNotReadyError } from '../../shared/index.js';
 import { hasFakeTimers, isTestWorker } from '../config/test-worker.js';
 import type { EarlyEvent, JoinWait } from '../events/emitter.js';
+import { FORGET_MS } from '../groups/base/known-groups.js';
 import type { OutgoingEvent, OutgoingRoute } from '../groups/owner/outgoing-event.js';
 import type { EnginePump } from '../messaging/pump/engine-pump.js';
 import { SILENCE_MS } from '../monitoring/warnings/connection-warnings.js';
@@ -36,7 +37,8 @@ interface Arrival extends PromiseWithResolvers<void> {
 
 /**
  * Holds the promises of a node's first events and invalidations until they have left it, because a script may exit as
- * soon as its call completes. The messages themselves are not delayed. Times are monotonic ms.
+ * soon as its call completes. A server keeps running, so its calls are not held. The messages themselves are never
+ * delayed. Times are monotonic ms.
  */
 export class FirstSends implements JoinWait {
   private readonly startedAt: number;
@@ -46,6 +48,7 @@ export class FirstSends implements JoinWait {
   /** The first job of each route that waits for a registration. Later ones leave right behind it. */
   private readonly jobs = new Map<OutgoingRoute, { event: OutgoingEvent } & PromiseWithResolvers<void>>();
   private readonly timer = new Timer(now => this.poll(now));
+  private readonly keepTimer = new Timer(() => this.keepForJoin());
 
   constructor(
     private readonly parts: NodeParts,
@@ -69,12 +72,12 @@ export class FirstSends implements JoinWait {
   afterEmit(event?: EarlyEvent): Promise<void> | undefined {
     if (this.isOver || hasFakeTimers(process.env)) return undefined;
     const { now } = this;
-    const isStranded = !this.parts.joinState.hasJoined && this.isOverdue(now);
-    if (isStranded && event === undefined) return undefined;
+    if (this.isStranded(now) && event === undefined) return undefined;
     if (this.arrival === undefined && !this.isJoining(now)) {
       this.expectsJoin = false;
       return undefined;
     }
+    if (this.releaseServer(now)) return undefined;
     this.arrival ??= { ...Promise.withResolvers(), events: new Map() };
     this.node.messaging.scheduler.after(this.timer, POLL_MS);
     const { events, promise } = this.arrival;
@@ -106,6 +109,29 @@ export class FirstSends implements JoinWait {
     return now - this.startedAt >= SILENCE_MS;
   }
 
+  /** The emits of such a node fail at once, also in a server. Nothing suggests that they would ever leave. */
+  private isStranded(now: number): boolean {
+    return !this.parts.joinState.hasJoined && this.isOverdue(now);
+  }
+
+  /** Ends the wait if the application is a server. Returns whether it is over. */
+  private releaseServer(now: number): boolean {
+    if (!this.parts.isServer() || this.isStranded(now)) return false;
+    if (!this.parts.joinState.hasJoined) this.node.messaging.scheduler.at(this.keepTimer, this.startedAt + SILENCE_MS);
+    this.release();
+    return true;
+  }
+
+  /** A script would fail now. A server has reported success, so its messages wait as long as jobs do for a worker. */
+  private keepForJoin(): void {
+    const { engine, connectivity, messaging } = this.node;
+    if (!connectivity.isOutsider()) return;
+    const { groups, sender } = messaging.events;
+    const until = this.startedAt + FORGET_MS;
+    engine.keepEarlyMessages(until);
+    sender.log.isKept = now => now < until && groups.profilesAtJoin.areAwaitedAt(now);
+  }
+
   /** A node that is among its seeds may be the cluster's first, and gives up sooner. */
   private isJoining(now: number): boolean {
     const { connectivity, messaging } = this.node;
@@ -120,6 +146,7 @@ export class FirstSends implements JoinWait {
   }
 
   private awaitsRegistration({ state, route, attempt }: OutgoingEvent, now: number): boolean {
+    if (this.parts.isServer()) return false;
     return this.node.messaging.events.groupSender.registrations.isAwaited(now, id =>
       state === 'queued' ? route.hasCandidate(id) : id === attempt?.member.id,
     );
@@ -134,6 +161,7 @@ export class FirstSends implements JoinWait {
       this.jobs.delete(route);
       resolve();
     }
+    this.releaseServer(now);
     if (this.arrival !== undefined) {
       if (this.parts.joinState.hasJoined) this.reviewHandOver(this.arrival, now);
       else this.reviewJoin(now);

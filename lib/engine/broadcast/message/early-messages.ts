@@ -18,6 +18,8 @@ export interface EarlyMessage {
 export class EarlyMessages {
   /** How many sequence numbers the messages will take. */
   segments = 0;
+  /** No message expires by its age before this time, monotonic ms. */
+  keptUntil = -Infinity;
   private bytes = 0;
   private readonly messages = new Fifo<EarlyMessage>();
 
@@ -73,7 +75,8 @@ export class EarlyMessages {
   }
 
   trim(now: number): void {
-    const { maxBytes, maxAgeMs } = this.limits;
+    const { maxBytes } = this.limits;
+    const maxAgeMs = now < this.keptUntil ? Infinity : this.limits.maxAgeMs;
     while (this.length > 0 && (this.bytes > maxBytes || now - this.peek()!.at >= maxAgeMs)) {
       this.onExpired(this.shift(), now);
     }

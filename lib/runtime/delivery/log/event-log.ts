@@ -26,6 +26,8 @@ export class EventLog {
   private waitingBytes = 0;
   /** Events that no listener has confirmed yet. */
   unconfirmed = 0;
+  /** While this holds, no event expires by its age. */
+  isKept = (_now: number): boolean => false;
   private bytes = 0;
   private readonly batches = new Fifo<Batch>();
   private readonly expiryTimer = new Timer(now => this.expire(now));
@@ -102,7 +104,8 @@ export class EventLog {
   }
 
   private expire(now: number): void {
-    while (now - (this.batches.peek()?.at ?? now) >= this.limits.maxAgeMs) this.evict();
+    const maxAgeMs = this.isKept(now) ? Infinity : this.limits.maxAgeMs;
+    while (now - (this.batches.peek()?.at ?? now) >= maxAgeMs) this.evict();
     if (this.batches.length > 0) return this.scheduler.after(this.expiryTimer, this.limits.maxAgeMs / 16);
     this.batches.clear();
     this.pages.clear();
