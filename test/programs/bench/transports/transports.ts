@@ -13,7 +13,7 @@ export type { TransportFigures };
 
 /** The numbers of listeners measured, and the one that the figures at the top of the result are of. */
 const LISTENERS = [3, 8];
-const MAIN_LISTENERS = 3;
+export const MAIN_LISTENERS = 3;
 
 /** gwyh's figures divided by those of NATS. Throughput is better above 1, the others below. */
 export interface Ratio {

@@ -2,13 +2,24 @@ import { provenance, type SavedRun, type SavedRuns } from '../saved-runs.js';
 import { distinct, paragraphs } from '../text.js';
 import { requestFaults } from './faults.js';
 import { fleet } from './fleet.js';
+import { fullSpeed, fullSpeedWithoutNest } from './full-speed.js';
 import { hits, invalidation } from './invalidation.js';
 import { overload } from './overload.js';
 import { scale } from './scale.js';
 import type { Section } from './section.js';
 import { shop } from './shop.js';
 
-const SECTIONS: readonly Section<unknown>[] = [shop, fleet, scale, invalidation, hits, requestFaults, overload];
+const SECTIONS: readonly Section<unknown>[] = [
+  shop,
+  fleet,
+  fullSpeed,
+  fullSpeedWithoutNest,
+  scale,
+  invalidation,
+  hits,
+  requestFaults,
+  overload,
+];
 
 const INTRODUCTION = `# Benchmarks
 
@@ -21,13 +32,14 @@ export function benchmarksPage(saved: SavedRuns): string {
 }
 
 function benchmarkSections(saved: SavedRuns): string[] {
-  return SECTIONS.flatMap(({ name, title, shows, countRuns, body }) => {
+  return SECTIONS.flatMap(({ name, options, title, shows, countRuns, body }) => {
     const runs = saved.read(name).filter(run => shows?.(run) ?? true);
     if (runs.length === 0) return [];
     checkOneRelease(title, runs);
     const total = countRuns?.(runs) ?? runs.length;
     const count = total === 1 ? 'One run' : `${total} runs`;
-    return [`## ${title}`, ...body(runs), `${count} of \`npm run bench -- ${name}\`. ${provenance(runs)}`];
+    const command = options === undefined ? name : `${name} ${options}`;
+    return [`## ${title}`, ...body(runs), `${count} of \`npm run bench -- ${command}\`. ${provenance(runs)}`];
   });
 }
 

@@ -4,6 +4,8 @@ import { mergeRows, type RowOfRuns, type SavedRun } from '../saved-runs.js';
 export interface Section<Result> {
   /** As in `npm run bench -- <name>`. */
   readonly name: string;
+  /** What follows the name in the command of the saved runs. */
+  readonly options?: string;
   readonly title: string;
   /** Whether a saved run has figures for this section. By default, all have. */
   shows?(run: Result): boolean;

@@ -67,6 +67,23 @@ describe('the performance pages', () => {
     expect(page).toContain('3 runs of `npm run bench -- fleet`');
   });
 
+  it('give the full speed beside NATS, with ratios from within each run', () => {
+    const lines = [
+      [90, 30, 0],
+      [80, 40, 2],
+      [100, 20, 1],
+    ].map(([own, nats, lost]) => {
+      const transports = {
+        gwyh: { receivedPerSecond: own, latencyMs: {}, lost: 0 },
+        nats: { receivedPerSecond: nats, latencyMs: {}, lost },
+      };
+      return JSON.stringify({ environment: {}, transports });
+    });
+    const { page } = renderRuns({ bare: lines });
+    expect(page).toContain('| nats.js | 30 (20 to 40) | 3 |\n| Ratio | 3 (2 to 5) |');
+    expect(page).toContain('3 runs of `npm run bench -- bare --only gwyh,nats`');
+  });
+
   it('join and count the runs of a benchmark that was saved in parts', () => {
     const { page } = renderRuns({ faults: [faultsLine(3, 9), faultsLine(4)] });
     expect(page).toContain('| Kill | 100 | 4 (3 to 9) | 1 | 0 |');
