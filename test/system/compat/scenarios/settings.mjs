@@ -25,6 +25,8 @@ const EXAMPLES = {
   tags: 'role=api,tier=1',
   inheritAppConfig: true,
   concurrency: 8,
+  deliverToSelf: false,
+  gracePeriodMs: '20s',
   expectedGroups: '{"mail":["order.created"]}',
   'backoff.initialMs': 100,
   'backoff.maxMs': '1m',
