@@ -1,4 +1,4 @@
-import type { Room, Session } from 'socket.io-adapter';
+import type { Session } from 'socket.io-adapter';
 import { entriesOf, type History, truncate } from './client-history.js';
 import type { FetchedPackets } from './fetched-packets.js';
 import type { Entry, PacketIndex } from './packet-index.js';
@@ -96,7 +96,7 @@ export class SessionStore {
     const ended: Stored[] = [];
     for (const sessions of selected) {
       for (const stored of sessions) {
-        if (!stored.failure && !intersects(stored.rooms, except) && applies(stored)) {
+        if (!stored.failure && stored.rooms.isDisjointFrom(except) && applies(stored)) {
           applyRemoval(removal, stored);
           if (stored.failure) ended.push(stored);
         }
@@ -193,10 +193,4 @@ export function continuesSource({ origin, namespace, key }: Entry, { vector }: A
 /** Ends a session that the removal selects. Otherwise a client could return to a room that it was removed from. */
 export function applyRemoval({ key, removesBelow = 0 }: Entry, stored: Stored): void {
   if (stored.generation < removesBelow && !covers(stored.ahead, key)) stored.failure = 'removed';
-}
-
-function intersects(a: ReadonlySet<Room>, b: ReadonlySet<Room>): boolean {
-  if (a.size > b.size) return intersects(b, a);
-  for (const room of a) if (b.has(room)) return true;
-  return false;
 }

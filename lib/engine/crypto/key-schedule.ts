@@ -1,4 +1,3 @@
-import { toHex } from '../base/hex.js';
 import sodium from '../base/sodium.cjs';
 
 /**
@@ -81,7 +80,9 @@ export class PreSharedKey {
 
   constructor(rawKey: Uint8Array, prologueHash: Uint8Array) {
     const psk = preSharedSecret(rawKey, prologueHash);
-    this.id = toHex(hash(16, psk, [label('keyid')]).subarray(0, 8));
+    this.id = hash(16, psk, [label('keyid')])
+      .subarray(0, 8)
+      .toHex();
     this.envelope = hash(32, psk, [label('env')]);
     this.mac = hash(32, psk, [label('mac')]);
     this.mix = hash(64, psk, [label('mix')]);

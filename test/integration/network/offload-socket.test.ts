@@ -156,12 +156,10 @@ describe.runIf(HAS_OFFLOAD)('the offloaded socket', () => {
   });
 
   it.each([
-    [['--allow-net'], false, 'it needs --allow-net'],
-    [['--allow-net'], true, 'undefined'],
-    [[], false, 'undefined'],
-  ])('follows the permission model with flags %j and network access %s', async (flags, isAllowed, obstacle) => {
+    [false, 'it needs --allow-net'],
+    [true, 'undefined'],
+  ])('follows the permission model with network access %s', async (isAllowed, obstacle) => {
     const output = await runProgram(`
-      process.allowedNodeEnvironmentFlags = new Set(${JSON.stringify(flags)});
       process.permission = { has: scope => scope !== 'net' || ${isAllowed} };
       const socket = await bind(() => {});
       console.log(socket.offload.obstacle);

@@ -1,4 +1,3 @@
-import { toHex } from '../../base/hex.js';
 import type { Session } from '../session.js';
 
 /** Accepted OkBosses remembered. Beyond it the oldest is forgotten, and a replay of it makes one more session. */
@@ -27,14 +26,14 @@ export class RecentCookies {
   private readonly entries = new Map<string, RecentCookie>();
 
   find(now: number, cookie: Uint8Array): RecentCookie | undefined {
-    const entry = this.entries.get(toHex(cookie));
+    const entry = this.entries.get(cookie.toHex());
     return entry !== undefined && now < entry.expiresAt ? entry : undefined;
   }
 
   add(now: number, cookie: Uint8Array, session: Session, goTeam: Uint8Array): void {
     this.timeout(now);
     if (this.entries.size >= MAX_RECENT_COOKIES) this.entries.delete(this.entries.keys().next().value!);
-    this.entries.set(toHex(cookie), { session, goTeam, expiresAt: now + RECENT_COOKIE_MS, resends: 0, sentAt: now });
+    this.entries.set(cookie.toHex(), { session, goTeam, expiresAt: now + RECENT_COOKIE_MS, resends: 0, sentAt: now });
   }
 
   timeout(now: number): void {

@@ -1,7 +1,6 @@
 import { ADDRESS_BYTES, writeAddress } from '../../base/address-bytes.js';
 import { writeUint64 } from '../../base/byte-order.js';
 import type { Endpoint } from '../../base/endpoint.js';
-import { toHex } from '../../base/hex.js';
 import type { NodeId } from '../../base/node-id.js';
 import { put } from '../../base/put.js';
 import { randomUnit } from '../../base/random.js';
@@ -76,7 +75,7 @@ export class Responder {
     if (!this.isWithinClockSkewLimit(hello.timestamp)) return 'clock_skew';
     if (!writeAddress(from, this.address)) return 'bad_address';
     if (this.answered.has(now, nonce, this.address)) return 'replayed';
-    const dial = toHex(this.address) + toHex(hello.mac);
+    const dial = this.address.toHex() + hello.mac.toHex();
     if (this.isDuplicate(this.ohaiSentAt.get(dial), now)) return 'duplicate';
     const limit = this.limits.refuse(now, this.address);
     if (limit !== undefined) return limit;

@@ -1,5 +1,4 @@
 import { writeUint32 } from '../../base/byte-order.js';
-import { toHex } from '../../base/hex.js';
 import sodium from '../../base/sodium.cjs';
 import { sessionIdentifier, trafficBlock } from '../key-schedule.js';
 import { Session, type SessionSecrets } from '../session.js';
@@ -23,7 +22,7 @@ export function createSession({ secret, responderRandom, ...agreement }: Session
     ...agreement,
     index: initiates ? agreement.initiatorIndex : agreement.responderIndex,
     remoteIndex: initiates ? agreement.responderIndex : agreement.initiatorIndex,
-    id: toHex(sessionIdentifier(secret, responderRandom)),
+    id: sessionIdentifier(secret, responderRandom).toHex(),
     sendBlock: initiates ? toResponder : toInitiator,
     receiveBlock: initiates ? toInitiator : toResponder,
   });
