@@ -26,7 +26,8 @@ export class ShutdownState {
 
   /** Whether the node is in this phase, or in a later one of the same track. */
   hasReached(phase: ShutdownPhase): boolean {
-    return this.reachedAt.has(phase);
+    // Each emit asks, and the size is quicker to read.
+    return this.reachedAt.size > 0 && this.reachedAt.has(phase);
   }
 
   /** When the phase was reached, in monotonic ms. Infinity until then. */
