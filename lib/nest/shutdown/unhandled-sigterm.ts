@@ -27,21 +27,34 @@ export function stopOnUnhandledSigterm(steps: StopSteps): () => Promise<void> {
   owners.add(steps);
   return async () => {
     owners.delete(steps);
-    // A signal that came during synchronous work would be lost with the listener. The event loop reads it when it polls,
-    // which it may not do before the first immediate.
-    await new Promise(resolve => setImmediate(() => setImmediate(resolve)));
+    // A signal that came during synchronous work would be lost with the listener.
+    await pendingSignals();
     if (owners.size === 0 && state === 'listening') stopListening();
   };
 }
 
-/** Whether the application or another library listens for SIGTERM. */
+/** Whether the application or another library handles SIGTERM. signal-exit does not: it only raises the signal again. */
 export function hasOtherSigtermListener(): boolean {
-  return process.listenerCount('SIGTERM') > Number(state === 'listening');
+  return process.listenerCount('SIGTERM') > Number(state === 'listening') + countSignalExitListeners();
 }
 
 /** Whether the process will end as soon as its nodes have closed. */
 export function isEndingBySigterm(): boolean {
   return state === 'ending';
+}
+
+/** Versions 3 and 4 each publish how many of their copies listen. */
+function countSignalExitListeners(): number {
+  const emitters: ({ count?: number } | undefined)[] = [
+    Reflect.get(process, '__signal_exit_emitter__'),
+    Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
+  ];
+  return emitters.reduce((sum, emitter) => sum + (emitter?.count ?? 0), 0);
+}
+
+/** The event loop reads a signal when it polls, which it may not do before the first immediate. */
+function pendingSignals(): Promise<void> {
+  return new Promise(resolve => setImmediate(() => setImmediate(resolve)));
 }
 
 function listen(): void {
@@ -71,12 +84,17 @@ function onSigterm(): void {
   stopListening();
   state = hasOtherSigtermListener() ? 'leftToOthers' : 'ending';
   if (state !== 'ending') return;
+  // signal-exit gets this signal next, and would end the process unless it finds another listener.
+  process.on('SIGTERM', standIn);
+  queueMicrotask(() => process.off('SIGTERM', standIn));
   // A script goes on meanwhile, and may finish or fail first.
   process.once('exit', () => {
     process.exitCode = SIGTERM_EXIT_CODE;
   });
   void stopAll().finally(raiseAgain);
 }
+
+function standIn(): void {}
 
 async function stopAll(): Promise<void> {
   const first = takeOwners();
@@ -93,8 +111,10 @@ function takeOwners(): StopSteps[] {
   return taken;
 }
 
-function raiseAgain(): void {
+async function raiseAgain(): Promise<void> {
   process.kill(process.pid, 'SIGTERM');
   // The first process of a container ignores a signal for which it has no listener.
-  if (!hasOtherSigtermListener()) process.exit(SIGTERM_EXIT_CODE);
+  if (process.pid === 1 && !hasOtherSigtermListener()) process.exit(SIGTERM_EXIT_CODE);
+  // Keeps the process alive until signal-exit has passed the signal to its callbacks.
+  await pendingSignals();
 }

@@ -1,16 +1,17 @@
 import 'reflect-metadata';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { text as readText } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { lastValueFrom } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
 
 const PATIENT = { timeout: 10_000 };
 const KEYS = [`hex:${'5a'.repeat(32)}`];
 
 /** Starts the application, has it begin a job and a request, and sends SIGTERM. */
-async function signalBusyApp({ keys = KEYS, ...settings } = {}) {
+async function signalBusyApp({ keys = KEYS, warning, ...settings } = {}) {
   const logger = { log() {}, warn() {}, error() {} };
   const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], keys: keys ?? undefined, logger });
   onTestFinished(() => node.close());
@@ -22,11 +23,18 @@ async function signalBusyApp({ keys = KEYS, ...settings } = {}) {
 
   const argument = JSON.stringify({ peer: `127.0.0.1:${node.address.port}`, keys: keys ?? undefined, ...settings });
   const env = { ...process.env, VITEST_WORKER_ID: undefined };
-  const child = fork(new URL('fixtures/app-without-hooks.mjs', import.meta.url), [argument], { env, execArgv: [] });
+  const child = fork(new URL('fixtures/app-without-hooks.mjs', import.meta.url), [argument], {
+    env,
+    execArgv: [],
+    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+  });
+  const output = readText(child.stdout);
   onTestFinished(() => void child.kill('SIGKILL'));
   const endedBy = once(child, 'close').then(([, signal]) => signal);
   const [{ url }] = await once(child, 'message');
   child.on('message', text => seen.push(text));
+  // The application listens before it has joined.
+  await expect.poll(() => node.members(), PATIENT).toHaveLength(1);
 
   const worker = new GwyhClientProxy(node, { requests: true, logger }).forService('worker');
   worker.emit('job', 1);
@@ -38,10 +46,12 @@ async function signalBusyApp({ keys = KEYS, ...settings } = {}) {
       .then(response => response.text())
       .catch(String);
   await expect.poll(() => seen, PATIENT).toHaveLength(url ? 3 : 2);
+  const isLogged = () => child.send('warnings') && seen.some(line => line.includes(warning));
+  if (warning !== undefined) await vi.waitUntil(isLogged, PATIENT);
   seen.length = 0;
   child.kill('SIGTERM');
   await pause(200);
-  return { child, seen, url, ask, reply, page, endedBy };
+  return { child, seen, url, ask, reply, page, endedBy, output };
 }
 
 describe('SIGTERM without shutdown hooks', () => {
@@ -73,6 +83,35 @@ describe('SIGTERM without shutdown hooks', () => {
     const { child, seen, url, ask } = await signalBusyApp({ hasListener: true });
     child.send('finish');
     expect([await ask(), (await fetch(url)).status, seen[0]]).toEqual(['answer', 404, 'own listener ran']);
+  });
+});
+
+describe('SIGTERM beside signal-exit', () => {
+  it.each([[[3]], [[4]], [[3, 4]], [[4, 3]]])(
+    'finishes the work, and then runs the callbacks of %j',
+    async signalExits => {
+      const { child, seen, reply, page, endedBy, output } = await signalBusyApp({ signalExits });
+      child.send('finish');
+      expect([await reply, await page, await endedBy]).toEqual(['answer', 'page', 'SIGTERM']);
+      await expect.poll(() => seen).toEqual(['job done']);
+      for (const version of signalExits) expect(await output).toContain(`version ${version} saw SIGTERM`);
+    },
+  );
+
+  it('warns of the missing hooks, and ends the process at once the second time', async () => {
+    const { child, endedBy, output } = await signalBusyApp({
+      signalExits: [4, 3],
+      warning: 'GWYH_SHUTDOWN_HOOKS_DISABLED',
+    });
+    child.kill('SIGTERM');
+    expect(await Promise.race([endedBy, pause(3_000)])).toBe('SIGTERM');
+    expect(await output).toBe('version 4 saw SIGTERM\nversion 3 saw SIGTERM\n');
+  });
+
+  it("is left to the application's listener", async () => {
+    const { child, seen, ask } = await signalBusyApp({ signalExits: [4], hasListener: 'always' });
+    child.send('finish');
+    expect([await ask(), seen[0]]).toEqual(['answer', 'own listener ran']);
   });
 });
 
