@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Injectable, Module, Scope, UseFilters } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { WebSocketGateway } from '@nestjs/websockets';
+import { SubscribeMessage, WebSocketGateway } from '@nestjs/websockets';
 import { io as connectClient } from 'socket.io-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createEmitter, GwyhIoAdapter } from '../../../lib/adapters/socket.io/index.js';
@@ -19,6 +19,13 @@ async function startApp(
     @UseFilters({ catch: error => void caught.push(error.message) })
     handleDisconnect(socket) {
       return hook(socket);
+    }
+
+    @SubscribeMessage('count')
+    async count(socket) {
+      socket.emit('counting');
+      await delay(300);
+      return (await socket.nsp.fetchSockets()).length;
     }
   }
   const logger = { log() {}, warn: line => warnings.push(line), error: line => warnings.push(line) };
@@ -54,6 +61,18 @@ it.each([
   await leaving.app.close();
   expect(leaving.caught).toEqual([]);
   await vi.waitFor(() => expect(notices).toEqual([1]), 10_000);
+});
+
+it.each([false, true])('gracefulShutdown lets a handler ask the cluster and reply (forced: %s)', async isForced => {
+  const staying = await startApp(() => undefined);
+  const { app, client } = await startApp(() => undefined, {
+    peers: [`127.0.0.1:${staying.node.address.port}`],
+    app: { forceCloseConnections: isForced },
+    adapter: { gracefulShutdown: true },
+  });
+  const reply = client.emitWithAck('count');
+  await once(client, 'counting');
+  expect((await Promise.all([reply, app.close()]))[0]).toBe(2);
 });
 
 it('app.close() warns of a handleDisconnect() that does not end, and continues', async () => {

@@ -39,10 +39,18 @@ it('gives each server an adapter of its own, unless the gateway has one', () => 
   expect(servers.map(io => io.sockets.adapter instanceof GwyhAdapter)).toEqual([true, true, true, false]);
 });
 
-it('takes an HTTP server in place of the application if it gets a node, and refuses an unknown option', () => {
+it('takes an HTTP server in place of the application if it gets a node', () => {
   const { node } = createApplication();
   expect(new GwyhIoAdapter(new EventEmitter(), { node }).createIOServer(0).sockets.adapter).toBeInstanceOf(GwyhAdapter);
-  expect(() => new GwyhIoAdapter(new EventEmitter(), { node, prefix: 'a' })).toThrow('"prefix"');
+});
+
+it('passes the options of this and later versions of Nest on', () => {
+  const options = { gracefulShutdown: true, gracePeriod: 5_000, maxConcurrentMessages: 7, maxWaitingMessages: 8 };
+  expect(new GwyhIoAdapter(createApplication().app, { ...options, closeTimeout: 1 })).toMatchObject(options);
+});
+
+it.each([{ requestTimeout: 1 }, { Key: 'a' }, { maxRecoveryBytes: 1 }])('refuses the option %j', options => {
+  expect(() => new GwyhIoAdapter(createApplication().app, options)).toThrow(Object.keys(options)[0]);
 });
 
 it.each([
