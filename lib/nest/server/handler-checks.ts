@@ -20,8 +20,8 @@ interface Mistake {
 /** Collects the mistakes in one set of handlers. A certain one fails the start, and a probable one draws a warning. */
 export class HandlerChecks {
   private readonly mistakes: Mistake[] = [];
-  /** Patterns such as `cache:*`, which Redis would match as globs. An application may also emit that very name. */
-  private readonly globPatterns = new Set<string>();
+  /** Handlers with a broker's wildcard, such as `cache:*` or `order.#`. An application may also emit that very name. */
+  private readonly foreignWildcards: { pattern: string; extras: object }[] = [];
   /** The extras of the handlers whose pattern is a regular expression, by its text. Nest normalizes each to `{}`. */
   private readonly regExpHandlers = new Map<string, object>();
   /** Patterns of the event handlers that are in no group, and do not say so with `queue: false`. */
@@ -31,7 +31,9 @@ export class HandlerChecks {
   /** The first handler of each group and pattern. */
   private readonly groupHandlers = new Map<string, { extras: object; attempts: number }>();
 
-  constructor(private readonly registration: Pick<HandlerRegistration, 'methodOf' | 'isShared'>) {}
+  constructor(
+    private readonly registration: Pick<HandlerRegistration, 'methodOf' | 'isShared' | 'isOnOtherTransport'>,
+  ) {}
 
   get hasGroupHandler(): boolean {
     return this.groupHandlers.size > 0;
@@ -57,7 +59,8 @@ export class HandlerChecks {
 
   checkPattern(pattern: unknown, extras: object, isServed: boolean): void {
     if (types.isRegExp(pattern)) this.regExpHandlers.set(String(pattern), extras);
-    if (isServed && typeof pattern === 'string' && hasGlob(pattern)) this.globPatterns.add(pattern);
+    if (isServed && typeof pattern === 'string' && hasForeignWildcard(pattern))
+      this.foreignWildcards.push({ pattern, extras });
   }
 
   checkEventHandler(pattern: string, extras: Record<string, unknown>, group: string | false, attempts: number): void {
@@ -85,12 +88,13 @@ export class HandlerChecks {
   /** @param defaults the server's retries. */
   *warnings(defaults: Retries): Iterable<[WarningCode, string]> {
     for (const { code, message } of this.listMistakes()) yield [code, message];
-    if (this.globPatterns.size > 0) {
+    const unmatched = this.foreignWildcards.filter(({ extras }) => !this.registration.isOnOtherTransport(extras));
+    if (unmatched.length > 0) {
       yield [
         'GWYH_HANDLER_PATTERN_UNSUPPORTED',
-        'Gwyh does not match globs as Redis does, so these patterns are matched literally: ' +
-          `${listPatterns([...this.globPatterns])}. A wildcard is a whole token between dots: emit "cache.user", and ` +
-          'handle "cache.>".',
+        'Gwyh does not know the wildcards of Redis, RabbitMQ and MQTT, so these patterns are matched literally: ' +
+          `${listPatterns([...new Set(unmatched.map(({ pattern }) => pattern))])}. A wildcard is a whole token between ` +
+          'dots, "*" for one token or a final ">" for several: emit "cache.user", and handle "cache.*" or "cache.>".',
       ];
     }
     if (this.incompletePatterns.size > 0) {
@@ -138,6 +142,11 @@ export class HandlerChecks {
   }
 }
 
-function hasGlob(pattern: string): boolean {
-  return pattern.split('.').some(token => token !== '*' && token.includes('*'));
+function hasForeignWildcard(pattern: string): boolean {
+  const [tokens, levels] = [pattern.split('.'), pattern.split('/')];
+  const isRedis = tokens.some(token => token !== '*' && token.includes('*'));
+  const isRabbitMq = tokens.includes('#');
+  // A lone "+" is more likely an operator.
+  const isMqtt = levels.length > 1 && (levels.includes('+') || levels.at(-1) === '#');
+  return isRedis || isRabbitMq || isMqtt;
 }

@@ -315,9 +315,26 @@ describe('an unknown Nest', () => {
   });
 });
 
-it('a warning names the patterns that look like globs', async () => {
-  const patterns = ['cache:*', 'user*.>', 'ready?', 'items[0]', 'cache.*', 'cache:user', { cmd: '*' }];
-  expect(await warningsOf({}, ...patterns.map(pattern => on(pattern)))).toEqual([
-    expect.stringContaining('matched literally: cache:*, user*.>. '),
-  ]);
+describe("a broker's wildcard", () => {
+  it.each([
+    ['Redis', ['cache:*', 'user*.>']],
+    ['RabbitMQ', ['order.#', '#.paid', '*.#.eu', '#']],
+    ['MQTT', ['sensor/+/status', '+/status', 'sensor/+', 'sensor/#']],
+  ])('draws one warning with the patterns of %s', async (_broker, patterns) => {
+    expect(await warningsOf({}, ...[...patterns, 'paid', patterns[0]].map(pattern => on(pattern)))).toEqual([
+      expect.stringContaining(`matched literally: ${patterns.join(', ')}. `),
+    ]);
+  });
+
+  it('is not seen in ordinary names', async () => {
+    const names = ['ready?', 'items[0]', 'cache.*', 'cache:user', 'lang.c#', 'lang/c++', 'chat.#news', '+', 'math.+'];
+    expect(await warningsOf({}, ...[...names, 'app/#/home', { cmd: '*' }].map(name => on(name)))).toEqual([]);
+  });
+
+  it('draws no warning if another transport of the application gets the handler too', async () => {
+    const controllers = [on('sensor/+'), on('cache:*'), handler(EventPattern('order.#', GWYH_TRANSPORT), () => {})];
+    expect((await start({}, { controllers }, hybrid)).logger.of('warn')).toEqual([
+      expect.stringContaining('matched literally: order.#. '),
+    ]);
+  });
 });
