@@ -40,7 +40,9 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
     see: '../operations/deployment.md#cluster-keys',
   },
   GWYH_CONFIG_KEY_FILE_IGNORED: {
-    cause: 'Both `GWYH_KEYS` and `GWYH_KEYS_FILE` are set. The file is not read.',
+    cause:
+      'Both `GWYH_KEYS` and `GWYH_KEYS_FILE` are set. The file is not read, so rotating its keys would have no effect. ' +
+      'This fails the start if the file exists.',
     remedy: 'Set only one of the two variables.',
   },
   GWYH_CONFIG_KEY_FILE_UNREADABLE: {

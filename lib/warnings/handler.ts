@@ -16,15 +16,17 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   GWYH_HANDLER_IN_TWO_APPLICATIONS: {
     cause:
       'One process has created two applications with the same handlers. Both join the cluster, so events run ' +
-      'twice, and requests can bypass the global guards of `main.ts`.',
+      'twice, and requests can bypass the global guards of `main.ts`. Outside tests, this fails the start if they ' +
+      'are of different kinds, such as an HTTP application and a microservice or a context, have all their handlers ' +
+      'in common, and one of those is in no queue group.',
     remedy:
-      'Close the first application, or create it from a module without `GwyhModule`. In tests, use ' +
-      '`createTestCluster()`.',
+      'Create only one application: an HTTP application runs the handlers too. If the first only reads the ' +
+      'configuration, close it, or create it from a module without `GwyhModule`. In tests, use `createTestCluster()`.',
   },
   GWYH_HANDLER_PATTERN_UNSUPPORTED: {
     cause:
-      'A pattern is a regular expression, or looks like a Redis glob such as `user:*`. This transport matches neither. ' +
-      'A regular expression fails the start if its handler names this transport.',
+      'A pattern is a regular expression, or has a wildcard of Redis (`user:*`), RabbitMQ (`user.#`) or MQTT ' +
+      '(`user/+`, `user/#`). This transport matches none of them. A regular expression fails the start if its handler names this transport.',
     remedy:
       'List the patterns in an array, or use names such as `user.created` with wildcards such as `user.*`. If the ' +
       'handler belongs to another transport, pass that to its decorator.',

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { MAX_KEYS } from '../../engine/index.js';
@@ -25,11 +25,7 @@ export function resolveKeys(option: unknown, environment: Environment, logger: L
   if (value !== undefined) return parseKeys(value, logger);
   const { GWYH_KEYS: list, [KEYS_FILE_VARIABLE]: path = '' } = environment;
   if (list?.trim()) {
-    if (!isUnset(path))
-      logger.warn(
-        'GWYH_CONFIG_KEY_FILE_IGNORED',
-        `Ignoring ${KEYS_FILE_VARIABLE} because GWYH_KEYS is set. Set only one of them.`,
-      );
+    if (!isUnset(path)) reportIgnoredFile(unquote(path), logger);
     const entries = list.split(',').map(entry => entry.trim());
     return checkKeys(entries.filter(Boolean), 'GWYH_KEYS', logger);
   }
@@ -57,6 +53,13 @@ export async function reloadKeyFile(path: string): Promise<string[] | undefined>
 /** Reads an array of keys, or text in the key file format. Errors and warnings never quote a key. */
 export function parseKeys(value: unknown, logger: Log): string[] {
   return checkKeys(typeof value === 'string' ? splitKeyText(value, 'keys') : value, 'keys', logger);
+}
+
+/** A key that is removed from the file would stay valid. But GWYH_KEYS may stand in for a secret that is not mounted. */
+function reportIgnoredFile(path: string, logger: Log): void {
+  const exists = process.permission?.has('fs.read', path) !== false && existsSync(path);
+  const message = `GWYH_KEYS hides ${KEYS_FILE_VARIABLE}, so the keys in that file are never read. Set only one of them.`;
+  logger[exists ? 'refuse' : 'warn']('GWYH_CONFIG_KEY_FILE_IGNORED', message);
 }
 
 function reveal(option: unknown): unknown {

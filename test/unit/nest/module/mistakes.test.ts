@@ -1,7 +1,7 @@
 import { Injectable, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern, Transport } from '@nestjs/microservices';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { gwyh, GWYH_TRANSPORT, GwyhModule, GwyhServer } from '../../../../lib/index.js';
 import { VirtualNetwork } from '../../../../lib/testing/index.js';
 import { handler, moduleOf, startCluster } from '../applications.js';
@@ -17,6 +17,7 @@ describe.each([
   ['providers behind a Proxy', { ...QUIET, instrument: { instanceDecorator } }],
 ])('with %s', (_, appOptions) => {
   const context = module => NestFactory.createApplicationContext(module, appOptions);
+  const http = async module => (await NestFactory.create(module, appOptions)).init();
 
   async function microservice(module) {
     const app = await NestFactory.createMicroservice(module, { ...gwyh, ...appOptions });
@@ -122,7 +123,7 @@ describe.each([
     async function start(options = {}, controller = Paid, create = context) {
       const logger = new MemoryLogger();
       const imports = [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], logger, ...options })];
-      const app = await create(moduleOf({ imports, controllers: [controller] }));
+      const app = await create(moduleOf({ imports, controllers: [controller].flat() }));
       onTestFinished(() => app.close());
       return { app, warnings: logger.of('warn') };
     }
@@ -145,6 +146,33 @@ describe.each([
     ])('does not warn if the first %s', async (_reason, startFirst) => {
       await startFirst();
       expect((await start()).warnings).toEqual([]);
+    });
+
+    describe('outside tests', () => {
+      const Asked = classWith(MessagePattern('price'));
+      const Queued = classWith(EventPattern('paid', { queue: 'billing' }));
+      const REFUSAL = /already runs Handler.*"mutedWarnings"/;
+
+      beforeEach(() => void vi.stubEnv('VITEST_WORKER_ID', undefined));
+      afterEach(() => void vi.unstubAllEnvs());
+
+      it.each([
+        ['each event would run in a context and an HTTP application', Paid, context, http],
+        ['each event would run in an HTTP application and a microservice', Paid, http, microservice],
+        ["requests would bypass a microservice's guards", Asked, microservice, http],
+      ])('fails the start if %s', async (_reason, controller, first, second) => {
+        await start({ requests: true }, controller, first);
+        await expect(start({ requests: true }, controller, second)).rejects.toThrow(REFUSAL);
+      });
+
+      it.each([
+        ['both are of one kind', Paid, http, Paid],
+        ['the handlers are in queue groups', Queued, context, Queued],
+        ['they have only some handlers in common', Paid, context, [Paid, Queued]],
+      ])('only warns if %s', async (_reason, controller, create, second) => {
+        await start({}, controller, create);
+        expect((await start({}, second, http)).warnings).toEqual([expect.stringContaining('IN_TWO_APPLICATIONS')]);
+      });
     });
 
     it('does not warn in a test cluster', async () => {

@@ -136,7 +136,16 @@ describe('a key file', () => {
     const GWYH_KEYS_FILE = './missing.keys';
     expect(() => fromVariables({ GWYH_KEYS_FILE })).toThrow(/missing\.keys.*ENOENT/);
     expect(fromVariables({ GWYH_KEYS_FILE, GWYH_KEYS: A })).toEqual([A]);
-    expect(logger.of('warn')).toEqual([expect.stringContaining('Ignoring GWYH_KEYS_FILE')]);
+    expect(logger.of('warn')).toEqual([expect.stringContaining('GWYH_KEYS hides GWYH_KEYS_FILE')]);
+  });
+
+  it('fails the start if GWYH_KEYS hides it, unless that is muted', () => {
+    const environment = { GWYH_KEYS: A, GWYH_KEYS_FILE: join(directory, 'rotated') };
+    writeFileSync(environment.GWYH_KEYS_FILE, B);
+    expect(() => resolveSettings({}, environment)).toThrow(/Set only one of them.*GWYH_CONFIG_KEY_FILE_IGNORED/);
+    expect(resolveSettings({ mutedWarnings: ['GWYH_CONFIG_KEY_FILE_IGNORED'] }, environment).keys.reveal()).toEqual([
+      A,
+    ]);
   });
 });
 
