@@ -24,7 +24,7 @@ describe('a node whose only member crashes before the node is ready', () => {
     seed.crash();
     await cluster.until(() => caller.members().length === 0);
     const [toAny, toNamed] = [await ask(), await ask({ member: '0'.repeat(seed.node.id.length) })];
-    expect([toAny.outcome.name, toNamed.outcome.name]).toEqual(['GwyhNoHandlerError', 'GwyhMemberLostError']);
+    expect([toAny.outcome.name, toNamed.outcome.name]).toEqual(['GwyhMemberLostError', 'GwyhMemberLostError']);
     expect(Math.max(toAny.ms, toNamed.ms)).toBeLessThan(1_000);
   });
 
