@@ -4,6 +4,7 @@ import type { Bench } from './bench.js';
 import { environment } from './environment.js';
 import { runWithChildren } from './processes.js';
 import { bare } from './bare/bare.js';
+import { beside, BESIDE_RUNS } from './beside/beside.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { fleet, FLEET_DEFAULTS } from './fleet/fleet.js';
@@ -25,6 +26,7 @@ const BENCHES = {
   scale,
   transports,
   bare,
+  beside,
   faults,
   overload,
   guard,
@@ -43,7 +45,8 @@ ${Object.entries(BENCHES)
 Options:
   --json                print JSON instead of a table; progress goes to stderr
   --quick               do a short run, too noisy to cite
-  --loopback            transports, bare: use 127.0.0.1 instead of network namespaces, which need root
+  --loopback            transports, bare, beside: use 127.0.0.1 instead of network namespaces, which need root
+  --checkout <folder>   beside: the other checkout
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
                         shop: ${SHOP_CONTENDERS.join(',')} (default: all)
@@ -55,6 +58,7 @@ Options:
   --runs <n>            faults, overload: give the median and range of this many runs (default: 1)
                         shop, invalidation, throttler, fleet: the same, with one warm-up for all runs (default: ${INVALIDATION_DEFAULTS.runs})
                         scale: the same, for the changes of members (default: ${SCALE_DEFAULTS.runs})
+                        beside: the same, with new processes for each run (default: ${BESIDE_RUNS})
   --warm-up <seconds>   invalidation: the load before the measurement (default: ${INVALIDATION_DEFAULTS.warmUpSeconds})
                         shop: the same, at full speed (default: ${SHOP_DEFAULTS.warmUpSeconds})
                         fleet: the same, at the low rate (default: ${FLEET_DEFAULTS.warmUpSeconds})
