@@ -304,7 +304,8 @@ export class SendStream {
     const { buffer, bufferOffset } = this;
     if (this.end - bufferOffset + bytes <= buffer.length) return;
     const size = 2 * this.queuedBytes + bytes;
-    if (size > buffer.length) this.buffer = new Uint8Array(size + 1_024);
+    // It grows by half at least. Otherwise a queue that creeps up allocates so much that it causes full garbage collections.
+    if (size > buffer.length) this.buffer = new Uint8Array(Math.max(size + 1_024, Math.ceil(1.5 * buffer.length)));
     this.buffer.set(buffer.subarray(this.acked - bufferOffset, this.end - bufferOffset));
     this.bufferOffset = this.acked;
   }
