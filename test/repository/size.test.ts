@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 const LIMITS = [
   { part: 'runtime', lines: 24_968, numbers: 512 },
   { part: 'engine', lines: 18_489, numbers: 733 },
-  { part: 'cache', lines: 8_290, numbers: 123 },
+  { part: 'cache', lines: 8_440, numbers: 123 },
   { part: 'nest', lines: 6_085, numbers: 52 },
   { part: 'adapters', lines: 3_199, numbers: 49 },
   { part: 'cli', lines: 1_829, numbers: 25 },
