@@ -20,7 +20,11 @@ export function findMark(name: string, omitted = 0): string | undefined {
   // Quicker than the patterns, and every read comes here.
   const objectMark = name.includes('[object ') ? OBJECT_MARK.exec(name)?.[0] : undefined;
   if (objectMark !== undefined || !name.includes('undefined')) return objectMark;
-  return (name.match(UNDEFINED_MARK)?.length ?? 0) > omitted ? 'undefined' : undefined;
+  return countUndefined(name) > omitted ? 'undefined' : undefined;
+}
+
+export function countUndefined(name: string): number {
+  return name.match(UNDEFINED_MARK)?.length ?? 0;
 }
 
 /** Says why a key with a mark is not cached. Undefined for any other key. */

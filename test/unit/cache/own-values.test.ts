@@ -226,6 +226,44 @@ describe('a key that cannot tell two calls apart', () => {
     expect([values, warnings]).toEqual(isCached ? [[1, 1], []] : [[1, 2], notCached('because the key')]);
   });
 
+  async function startWithKey(keyOf) {
+    class Reports {
+      @GwyhCached({ key: keyOf })
+      async find(user, _optional) {
+        return user.sub;
+      }
+    }
+    const { app, warnings, loads } = await start({ providers: [Reports] });
+    return { warnings, loads, read: (...users) => Promise.all(users.map(user => app.get(Reports).find(user))) };
+  }
+
+  it.each([
+    (user, page) => `orders:${user.id}:${page ?? 1}`,
+    (user, page) => `orders:${user.id}:${page || 1}`,
+    (user, page) => `orders:${user.id}${page ? `:${page}` : ''}`,
+    (user, page) => ['orders', `${user.id}`, page].join(':'),
+    (user, filter) => `orders:${user.id}:${filter?.page ?? 1}`,
+    (user, filter) => `orders:${user.id}:${JSON.stringify(filter)}`,
+    (user, _unused) => `orders:${user.id}`,
+    (user, id) => `orders:${id ?? user.id}`,
+    (user, isAdmin) => (isAdmin ? 'orders' : `orders:${user.id}`),
+  ])('is not excused by an omitted argument in %s', async keyOf => {
+    const { read, warnings } = await startWithKey(keyOf);
+    expect([await read({ sub: 1 }, { sub: 2 }), await read({ sub: 3 })]).toEqual([[1, 2], [3]]);
+    expect(warnings).toEqual(notCached('the key contains "undefined"'));
+  });
+
+  it.each([
+    (user, filter) => `orders:${user.sub}:${JSON.stringify(filter)}`,
+    (user, filter) => `orders:${user.sub}:${encodeURIComponent(filter)}`,
+    (user, from) => `orders:${user.sub}:${from?.toISOString()}`,
+    (user, filter) => `orders:${user.sub}:${filter?.ids.toSorted().join()}`,
+    (user, filter) => `orders:${user.sub}:${filter?.page ?? 1}:${filter?.text}:${filter?.color}`,
+  ])('is not suspected in %s', async keyOf => {
+    const { read, warnings, loads } = await startWithKey(keyOf);
+    expect([await read({ sub: 1 }), await read({ sub: 1 }), loads(), warnings]).toEqual([[1], [1], 1, []]);
+  });
+
   it('does not get the entry of a call that has the same text for a good reason', async () => {
     const { app } = await start({ providers: [Lists] });
     const lists = app.get(Lists);
