@@ -10,7 +10,8 @@ const ADVICE = {
     'the service has no name of its own, and two applications can have the same default (reason: no-service). Set ' +
     '"service" or GWYH_SERVICE.',
   'same-name':
-    'another cached method has the same name, and so has its class (reason: same-name). Give each class its own name.',
+    'two providers have this method, and their classes have one name (reason: same-name). Give each its own class name.',
+  lazy: 'its class is no provider or controller at startup (reason: lazy). Import its module eagerly, or use wrap().',
   // It concerns all keys, so `Replicas` warns of it.
   zone: undefined,
   home: undefined,

@@ -1,4 +1,5 @@
-import { Controller } from '@nestjs/common';
+import { Controller, Inject, Injectable, Scope } from '@nestjs/common';
+import { LazyModuleLoader } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
@@ -14,7 +15,7 @@ async function start(metadata, { size = 1, ...options } = {}) {
   const logger = { log() {}, warn: line => warnings.push(line), error: line => warnings.push(line) };
   const imports = () => [GwyhModule.forRoot({ logger, service: 'shop' }), GwyhCacheModule.forRoot(options)];
   const cluster = await createTestCluster(size, () =>
-    Test.createTestingModule({ imports: imports(), ...metadata }).compile(),
+    Test.createTestingModule({ ...metadata, imports: [...imports(), ...(metadata.imports ?? [])] }).compile(),
   );
   onTestFinished(() => cluster.close());
   await cluster.settle();
@@ -111,7 +112,7 @@ describe('methods with one key', () => {
     expect(loads()).toBe(5);
   });
 
-  it('are seen by has() and wrap(), also once the first entry has gone', async () => {
+  it('are seen by has(), also once the first entry has gone', async () => {
     class Tagged {
       @GwyhCached({ key, tags: ['first'] })
       async find(_id) {
@@ -122,14 +123,69 @@ describe('methods with one key', () => {
     await app.get(Tagged).find(7);
     await app.get(Users).findProfile(7);
     await cache.invalidateTag('first');
-    expect([cache.has('user:7'), await cache.wrap('user:7', () => 'own')]).toEqual([true, 'profile']);
+    expect(cache.has('user:7')).toBe(true);
     expect(await app.get(Tagged).find(7)).toBe('tagged');
   });
 
-  it.each([false, true])('hit an entry of wrap() (distribute: %s)', async distribute => {
-    const { apps, caches, cluster } = await start({ providers }, { size: 2, distribute });
-    for (const cache of caches) await cache.wrap('user:7', () => 'warmed').then(() => cluster.settle());
-    expect(await Promise.all(readAll(apps[1], 7))).toEqual(Array(5).fill('warmed'));
+  it.each([false, true])('share no entry with wrap(), in either order (distribute: %s)', async distribute => {
+    const { apps, caches, cluster, loads } = await start({ providers }, { size: 2, distribute, commitLagMs: 0 });
+    const wrap = (i, id) => caches[i].wrap(key(id), () => 'wrapped');
+    const find = (i, id) => apps[i].get(Users).findProfile(id);
+    for (const i of [0, 1, 0, 1]) {
+      const values = [await wrap(i, 1), await find(i, 1), await find(i, 2), await wrap(i, 2)];
+      expect(values).toEqual(['wrapped', 'profile', 'profile', 'wrapped']);
+      await cluster.settle();
+    }
+    expect(loads()).toBe(distribute ? 4 : 8);
+    await caches[0].invalidate([key(1), key(2)]);
+    await cluster.settle();
+    expect(caches.map(cache => cache.stats().entries)).toEqual([0, 0]);
+  });
+
+  @Injectable()
+  class Table extends Rows {
+    constructor(@Inject('TABLE') readonly table) {
+      super();
+    }
+  }
+  const moduleWith = (table, type = Table) => ({
+    module: class Feature {},
+    providers: [type, { provide: 'TABLE', useValue: table }, { provide: table, useExisting: type }],
+  });
+  const loadLazily = async (app, table, type) =>
+    (await app.get(LazyModuleLoader).load(() => moduleWith(table, type))).get(table);
+
+  it.each([false, true])('have an entry for each provider of their class (distribute: %s)', async distribute => {
+    const metadata = {
+      imports: [moduleWith('books'), moduleWith('films')],
+      providers: [{ provide: 'songs', useFactory: () => new Table('songs') }],
+    };
+    const { apps, loads } = await start(metadata, { size: 2, distribute });
+    const names = ['books', 'films', 'songs'];
+    for (const app of apps) {
+      const tables = names.map(name => app.get(name));
+      const readAllTables = () => Promise.all(tables.map(table => table.find(7)));
+      expect(await readAllTables()).toEqual(names);
+      tables.push(await loadLazily(app, 'games'));
+      expect(await readAllTables()).toEqual([...names, 'games']);
+    }
+    expect(loads()).toBe(8);
+  });
+
+  it('stay on their instance if their module is lazy, since another replica may have loaded a namesake', async () => {
+    const { apps, cluster, warnings } = await start({}, { size: 2, distribute: true });
+    await (await loadLazily(apps[0], 'books', mixin('books'))).find(7);
+    await cluster.settle();
+    expect(await (await loadLazily(apps[1], 'films', mixin('films'))).find(7)).toBe('films');
+    expect(warnings).toEqual(Array(2).fill(expect.stringContaining('(reason: lazy)')));
+  });
+
+  it('share an entry among the requests of a request-scoped provider, on all replicas', async () => {
+    @Injectable({ scope: Scope.REQUEST })
+    class PerRequest extends Orders {}
+    const { apps, cluster, loads } = await start({ providers: [PerRequest] }, { size: 2, distribute: true });
+    for (const app of [...apps, ...apps]) await (await app.resolve(PerRequest)).find(7).then(() => cluster.settle());
+    expect(loads()).toBe(1);
   });
 
   it.each(['providers', 'controllers'])('stay on their instance if two %s share a name', async kind => {
@@ -141,7 +197,7 @@ describe('methods with one key', () => {
     expect(warnings).toEqual(Array(2).fill(expect.stringContaining('(reason: same-name)')));
   });
 
-  it('share an entry among the objects of one class', async () => {
+  it('share an entry among the objects that stand for one provider', async () => {
     const { app, loads } = await start({ providers });
     const orders = app.get(Orders);
     const proxy = new Proxy(orders, { get: (target, name) => (name === 'constructor' ? () => {} : target[name]) });

@@ -1,0 +1,85 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
+import type { MethodIdentity } from './methods.js';
+
+/** Tells the singletons of one class apart. The first has 0, as have the instances that Nest creates for each request. */
+const NUMBER = Symbol('provider');
+
+type Provider = { readonly [NUMBER]?: number };
+
+/** Returns the identity that a cached method has on an instance. */
+type Identify = (instance: Provider) => MethodIdentity;
+
+/** The cached methods that each prototype declares. */
+const declarations = new WeakMap<object, Identify[]>();
+
+let lastId = 0;
+
+/** A method that two classes inherit has two identities, since each may read its own table. So has one of two singletons. */
+export function declareMethod(prototype: object, name: string | symbol): Identify {
+  const byClass = new WeakMap<object, Record<number, MethodIdentity>>();
+  const identify: Identify = instance => {
+    // A Proxy around the provider may wrap the function that `instance.constructor` returns.
+    const type: Function = Object.getPrototypeOf(instance).constructor;
+    return (byClass.getOrInsertComputed(type, () => ({}))[instance[NUMBER] ?? 0] ??= {
+      id: ++lastId,
+      // The declaring class separates an override from the method that it calls through `super`.
+      name: `${type.name} ${prototype.constructor.name}.${String(name)}`,
+    });
+  };
+  declarations.getOrInsert(prototype, []).push(identify);
+  return identify;
+}
+
+/** The providers and controllers of one application that have cached methods. */
+export class Providers {
+  private readonly atStartup = new Map<string, Set<MethodIdentity>>();
+  /** The prototypes whose instances are no singletons, so that each request does not list the providers again. */
+  private readonly unlisted = new WeakSet<object>();
+
+  constructor(private readonly node: GwyhNode) {
+    if (!node.isRunning) cacheInternalsOf(node).beforeStartupHooks?.(() => this.listMethods());
+  }
+
+  /** Call before a method of the instance is identified. It may belong to a lazy module. */
+  meet(instance: Provider): void {
+    if (instance[NUMBER] !== undefined || this.unlisted.has(Object.getPrototypeOf(instance))) return;
+    this.numberAll();
+    if (instance[NUMBER] === undefined) this.unlisted.add(Object.getPrototypeOf(instance));
+  }
+
+  /** Why another replica could mean another method by this one's name. It may have loaded other lazy modules. */
+  doubtAbout(method: MethodIdentity): 'lazy' | 'same-name' | undefined {
+    const namesakes = this.atStartup.get(method.name);
+    if (!namesakes?.has(method)) return 'lazy';
+    return namesakes.size > 1 ? 'same-name' : undefined;
+  }
+
+  private listMethods(): void {
+    const methods = this.numberAll().flatMap(each => declarationsOf(each).map(identify => identify(each)));
+    for (const method of methods) this.atStartup.getOrInsert(method.name, new Set()).add(method);
+  }
+
+  private numberAll(): Provider[] {
+    const { listProviders, listControllers } = cacheInternalsOf(this.node);
+    const all = [...(listProviders?.() ?? []), ...(listControllers?.() ?? [])];
+    const providers = all.filter((each): each is Provider => declarationsOf(each).length > 0);
+    for (const ofClass of Map.groupBy(providers, Object.getPrototypeOf).values()) {
+      for (const provider of ofClass) {
+        const value = provider[NUMBER] ?? (ofClass.some(each => each[NUMBER] === 0) ? ++lastId : 0);
+        Reflect.defineProperty(provider, NUMBER, { value, configurable: true });
+      }
+    }
+    return providers;
+  }
+}
+
+function declarationsOf(provider: unknown): Identify[] {
+  if (typeof provider !== 'object' || provider === null) return [];
+  try {
+    return [...(declarations.get(provider) ?? []), ...declarationsOf(Object.getPrototypeOf(provider))];
+  } catch {
+    // A proxy of a per-request object may refuse inspection outside a request.
+    return [];
+  }
+}
