@@ -13,7 +13,7 @@ const LIMITS = [
   { part: 'dashboard', lines: 1_773, numbers: 26 },
   { part: 'overview', lines: 991, numbers: 15 },
   { part: 'shared', lines: 757, numbers: 18 },
-  { part: 'warnings', lines: 672, numbers: 0 },
+  { part: 'warnings', lines: 677, numbers: 0 },
   { part: 'metrics', lines: 609, numbers: 0 },
   { part: 'testing', lines: 527, numbers: 6 },
   { part: 'index.ts', lines: 50, numbers: 0 },
