@@ -33,8 +33,7 @@ export class PatternIndex<Value> {
     let branch = this.root;
     for (const token of tokens) {
       branch.next ??= new Map();
-      if (!branch.next.has(token)) branch.next.set(token, {});
-      branch = branch.next.get(token)!;
+      branch = branch.next.getOrInsert(token, {});
     }
     (branch[hasTail ? 'tails' : 'ends'] ??= []).push(this.values.length);
     this.values.push(value);

@@ -1,6 +1,8 @@
+import { detach, isLong } from './detach.js';
+
 /** Roughly what V8 takes for a reference or a number, and for the header of an object or a string. */
-const SLOT_BYTES = 8;
-const HEADER_BYTES = 24;
+export const SLOT_BYTES = 8;
+export const HEADER_BYTES = 24;
 
 /** One such character makes V8 store the whole string with two bytes for each. */
 const BEYOND_LATIN1 = /[\u0100-\uffff]/;
@@ -21,6 +23,8 @@ export function estimateBytes(value: unknown, limit: number): number {
   function add(part: unknown): boolean {
     bytes += SLOT_BYTES;
     if (typeof part === 'string') {
+      // The count holds only for a string that keeps no other alive.
+      if (!isLong(part)) detach(part);
       const isWide = part.length <= limit && BEYOND_LATIN1.test(part);
       bytes += HEADER_BYTES + (isWide ? 2 : 1) * part.length;
     } else if (typeof part === 'object' && part !== null && !objects.has(part)) {

@@ -1,18 +1,16 @@
-import { type Log, LogThrottle } from '../../shared/index.js';
+import { type Log, LogThrottle, ownValue } from '../../shared/index.js';
 import { describeDifference, findDifference, isObject } from '../base/difference.js';
 import { quoteKey } from '../base/invalidation.js';
-import { prefixOf } from '../base/key-prefix.js';
+import { MAX_PREFIXES, prefixOf } from '../base/key-prefix.js';
 
 /** How much of a value is examined, so that a large one costs little more than a small one. */
-const MAX_OBJECTS = 64;
-const MAX_PROPERTIES = 64;
+const MAX_PARTS = 64;
 const MAX_ELEMENTS = 4;
 
 const MAX_WARNINGS = 10;
 
 /** A comparison reads the whole value, so only the first loads of a prefix get one. */
 const COMPARISONS_PER_PREFIX = 3;
-const MAX_PREFIXES = 1_000;
 
 const REMEDY = 'Remove that option. By default, each reader gets a copy that keeps its classes.';
 
@@ -80,7 +78,7 @@ function findLostClass(value: unknown, copyOfValue: unknown): string | undefined
     if (name !== undefined && classNameOf(copy) === undefined) return name;
     const copiedParts = firstPartsOf(copy);
     for (const [place, part] of firstPartsOf(original)) {
-      if (isObject(part) && pairs.length < MAX_OBJECTS) pairs.push([part, copiedParts.get(place)]);
+      if (isObject(part) && pairs.length < MAX_PARTS) pairs.push([part, copiedParts.get(place)]);
     }
   }
   return undefined;
@@ -94,16 +92,8 @@ function classNameOf(object: object): string | undefined {
 
 /** Returns properties by name, and elements by position. Runs no getter of a property. */
 function firstPartsOf(object: object): Map<string | number, unknown> {
-  const parts = new Map<string | number, unknown>();
-  if (Array.isArray(object) || object instanceof Map || object instanceof Set) {
-    for (const element of object.values()) {
-      parts.set(parts.size, element);
-      if (parts.size === MAX_ELEMENTS) break;
-    }
-  } else if (!ArrayBuffer.isView(object)) {
-    for (const name of Object.keys(object).slice(0, MAX_PROPERTIES)) {
-      parts.set(name, Object.getOwnPropertyDescriptor(object, name)?.value);
-    }
-  }
-  return parts;
+  const isCollection = Array.isArray(object) || object instanceof Map || object instanceof Set;
+  if (isCollection) return new Map([...Iterator.from<unknown>(object.values()).take(MAX_ELEMENTS)].entries());
+  const names = ArrayBuffer.isView(object) ? [] : Object.keys(object).slice(0, MAX_PARTS);
+  return new Map(names.map(name => [name, ownValue(object, name)]));
 }

@@ -1,5 +1,6 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { cacheInternalsOf } from '../../runtime/internal.js';
+import { chainOf } from '../values/classes.js';
 import type { MethodIdentity } from './methods.js';
 
 /** Tells the singletons of one class apart. The first has 0, as have the instances that Nest creates for each request. */
@@ -61,8 +62,7 @@ export class Providers {
   }
 
   private numberAll(): Provider[] {
-    const { listProviders, listControllers } = cacheInternalsOf(this.node);
-    const all = [...(listProviders?.() ?? []), ...(listControllers?.() ?? [])];
+    const all = cacheInternalsOf(this.node).listProviders?.() ?? [];
     const providers = all.filter((each): each is Provider => declarationsOf(each).length > 0);
     for (const ofClass of Map.groupBy(providers, Object.getPrototypeOf).values()) {
       for (const provider of ofClass) {
@@ -75,11 +75,5 @@ export class Providers {
 }
 
 function declarationsOf(provider: unknown): Identify[] {
-  if (typeof provider !== 'object' || provider === null) return [];
-  try {
-    return [...(declarations.get(provider) ?? []), ...declarationsOf(Object.getPrototypeOf(provider))];
-  } catch {
-    // A proxy of a per-request object may refuse inspection outside a request.
-    return [];
-  }
+  return chainOf(provider).flatMap(each => declarations.get(each) ?? []);
 }

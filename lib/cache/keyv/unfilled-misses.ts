@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import type { Log } from '../../shared/index.js';
 import { quoteKey } from '../base/invalidation.js';
-import { prefixOf } from '../base/key-prefix.js';
+import { PREFIX_TABLE, prefixOf } from '../base/key-prefix.js';
 
 const CODE = 'GWYH_KEYV_VALUE_NOT_SHARED';
 
@@ -11,8 +11,6 @@ const LOAD_MS = 20_000;
 
 /** After this many fills with another instance's value, a prefix is known to have a loader, even if that fails later. */
 const PROVING_FILLS = 3;
-
-const MAX_PREFIXES = 1_000;
 
 interface Prefix {
   /** The ids of the first misses since the last fill. */
@@ -28,7 +26,7 @@ interface Prefix {
  * after a miss, whereas the reader of a list of revoked tokens takes the miss for the answer.
  */
 export class UnfilledMisses {
-  private readonly prefixes = new LRUCache<string, Prefix>({ maxSize: MAX_PREFIXES, sizeCalculation: () => 1 });
+  private readonly prefixes = new LRUCache<string, Prefix>(PREFIX_TABLE);
 
   /** @param hasSecondStore whether another store of the cache manager answers the misses. */
   constructor(

@@ -27,7 +27,6 @@ function isConsumedByReading(object: object): boolean {
 function firstPartsOf(object: object, count: number): unknown[] {
   if (Array.isArray(object)) return Array.from({ length: Math.min(count, object.length) }, (_, i) => object[i]);
   // An instance of a class, such as a database client, may own a socket and still be shared.
-  if (!isPlainObject(object)) return [];
-  const names = Object.keys(object).slice(0, count);
+  const names = isPlainObject(object) ? Object.keys(object).slice(0, count) : [];
   return names.map(name => Object.getOwnPropertyDescriptor(object, name)?.value);
 }

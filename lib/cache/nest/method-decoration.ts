@@ -2,6 +2,7 @@ import { GwyhError } from '../../runtime/index.js';
 import { noteSetup, optionsProviders } from '../../shared/index.js';
 import { isOptionsDependency } from './options-dependencies.js';
 import { GwyhCache } from '../api/gwyh-cache.js';
+import { chainOf } from '../values/classes.js';
 import { isWithoutCache } from './without-cache.js';
 import { isObservable } from '../base/is-observable.js';
 
@@ -154,14 +155,7 @@ function missingCacheError(label: string): GwyhError {
 
 /** Whether one of the provider's methods has the decorator. */
 export function hasDecorator(provider: unknown, decorator: Decorator): boolean {
-  try {
-    for (let each = provider; typeof each === 'object' && each !== null; each = Object.getPrototypeOf(each)) {
-      if (decoratedPrototypes[decorator].has(each)) return true;
-    }
-  } catch {
-    // A proxy of a per-request object may refuse inspection outside a request.
-  }
-  return false;
+  return chainOf(provider).some(each => decoratedPrototypes[decorator].has(each));
 }
 
 /** Returns the words that name the method in errors. */

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { digestOf } from '../base/invalidation.js';
-import { type ClassList, isOwnConstructor, PRIVATE_MEMBER } from './class-list.js';
+import { type ClassList, isOwnConstructor } from './class-list.js';
+import { hasPrivateState, sourceOf, typeOf } from './classes.js';
 
 const classNames = new WeakMap<object, string>();
 
@@ -44,12 +45,9 @@ export function fingerprintOf(root: unknown, classes: ClassList): string {
 /** The names of a class and its base classes. */
 function classNameOf(prototype: object | null): string {
   if (prototype === null) return '';
-  if (!classNames.has(prototype)) {
-    const constructor: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value;
-    if (typeof constructor !== 'function' || PRIVATE_MEMBER.test(Function.prototype.toString.call(constructor))) {
-      throw new TypeError('Not data');
-    }
-    classNames.set(prototype, `${constructor.name}<${classNameOf(Object.getPrototypeOf(prototype) as object | null)}`);
-  }
-  return classNames.get(prototype)!;
+  return classNames.getOrInsertComputed(prototype, () => {
+    const type = typeOf(prototype);
+    if (type === undefined || hasPrivateState(sourceOf(type))) throw new TypeError('Not data');
+    return `${type.name}<${classNameOf(Object.getPrototypeOf(prototype) as object | null)}`;
+  });
 }

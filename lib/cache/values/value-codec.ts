@@ -1,7 +1,7 @@
 import { serialize } from 'node:v8';
 import { LRUCache } from 'lru-cache';
 import type { Class, ValueFunction } from '../base/cache-options.js';
-import { prefixOf } from '../base/key-prefix.js';
+import { PREFIX_TABLE, prefixOf } from '../base/key-prefix.js';
 import { ClassList } from './class-list.js';
 import { classify } from './classify.js';
 import { deserialize } from './deserialize.js';
@@ -12,7 +12,6 @@ import { describeObstacle } from './obstacle.js';
 /** After this many failed trials in a row, a prefix gets only one trial in `TRIAL_INTERVAL_MS`. */
 const MAX_FAILED_TRIALS = 3;
 const TRIAL_INTERVAL_MS = 10_000;
-const MAX_PREFIXES = 1_000;
 
 export interface EncodedValue {
   readonly body: Uint8Array;
@@ -37,7 +36,7 @@ const TOO_LARGE: Refusal = { reason: 'size' };
 /** Serializes the values that arrive the same. A *trial* finds that out by decoding the value as a reader would. */
 export class ValueCodec {
   private readonly classes: ClassList;
-  private readonly failedTrials = new LRUCache<string, FailedTrials>({ max: MAX_PREFIXES });
+  private readonly failedTrials = new LRUCache<string, FailedTrials>(PREFIX_TABLE);
 
   constructor(
     classes: readonly Class[],

@@ -1,19 +1,14 @@
 import { LRUCache } from 'lru-cache';
+import { PREFIX_TABLE } from '../base/key-prefix.js';
 
 const FINDING_LENGTH = 3;
 
 /** A streak ends after this many ms without a further entry. */
 const MAX_PAUSE_MS = 120_000;
 
-const MAX_PREFIXES = 1_000;
-
 /** Counts the entries of each prefix that were wrong, but too briefly or doubtfully for a finding of their own. */
 export class Streaks {
-  private readonly byPrefix = new LRUCache<string, { length: number; extendedAt: number }>({
-    // `max` would allocate all rows up front.
-    maxSize: MAX_PREFIXES,
-    sizeCalculation: () => 1,
-  });
+  private readonly byPrefix = new LRUCache<string, { length: number; extendedAt: number }>(PREFIX_TABLE);
 
   /** Returns whether this entry is a finding. */
   extend(prefix: string, loadedAt: number, now: number): boolean {

@@ -26,8 +26,8 @@ const PRELUDE = `
     return usedBytes() - before;
   }`;
 
-async function run(program) {
-  const args = ['--expose-gc', '--input-type=module', '--eval', PRELUDE + program];
+async function run(program, ...flags) {
+  const args = [...flags, '--expose-gc', '--input-type=module', '--eval', PRELUDE + program];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: join(import.meta.dirname, '../../..') });
   return JSON.parse(stdout);
 }
@@ -70,4 +70,38 @@ it('an empty cache stops growing with further invalidations and misses, whatever
     await growthOf(20_000, () => step('order:' + count++));
     console.log(await growthOf(20_000, () => step('order:' + count++)));`);
   expect(growth).toBeLessThan(2 ** 20);
+});
+
+it('a cached substring does not keep its source alive', async () => {
+  const growth = await run(`
+    const cut = length => randomBytes(250_000).toString('hex').slice(5, 5 + length);
+    const reads = {
+      text: () => [() => cut(40)],
+      field: () => [() => ({ title: cut(40) })],
+      frozen: () => [() => Object.freeze({ title: cut(40) })],
+      map: () => [() => new Map([[cut(40), new Set([cut(40)])]])],
+      uncopied: () => [() => ({ title: cut(40) }), { copy: false }],
+      longText: () => [() => cut(20_000)],
+      longField: () => [() => ({ body: cut(20_000) })],
+    };
+    const cache = (globalThis.cache = new GwyhCache(node));
+    const growth = { key: await growthOf(50, () => cache.wrap(cut(40), () => 1)) };
+    for (const [name, read] of Object.entries(reads)) growth[name] = await growthOf(50, i => cache.wrap(name + i, ...read()));
+    console.log(JSON.stringify({ ...growth, entries: cache.stats().entries }));`);
+  // The sources of each kind take 25 MB.
+  expect([growth.entries, Object.entries(growth).filter(([, bytes]) => bytes > 4e6)]).toEqual([400, []]);
+});
+
+it('200 concurrent readers of 50,000 rows live in a heap of 512 MB', async () => {
+  const program = `
+    const cache = new GwyhCache(node);
+    const load = async () => Array.from({ length: 50_000 }, (_, id) => ({ id, name: 'City ' + id, tags: ['a'] }));
+    async function read(_, id) {
+      const rows = await cache.wrap('cities', load);
+      await new Promise(resolve => setTimeout(resolve, 5));
+      return rows[id].id;
+    }
+    const readAll = async () => new Set(await Promise.all(Array.from({ length: 200 }, read))).size;
+    console.log(JSON.stringify([await readAll(), await readAll(), cache.stats().loads]));`;
+  expect(await run(program, '--max-old-space-size=512')).toEqual([200, 200, 1]);
 });

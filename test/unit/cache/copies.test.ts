@@ -2,6 +2,7 @@ import { createSecretKey } from 'node:crypto';
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { types } from 'pg';
+import { ScriptTarget, transpile } from 'typescript';
 import { expect, it } from 'vitest';
 import { startPair } from '../../support/nodes/cache-cluster.js';
 
@@ -184,6 +185,98 @@ it('values that nobody can change keep their identity', async () => {
   await a.wrap('k', () => constants);
   const hit = await a.wrap('k', () => []);
   expect(constants.map((each, i) => each === hit[i])).toEqual([true, true, true, true]);
+});
+
+const freezeAll = root => (partsOf(root).forEach(part => Object.freeze(part)), root);
+
+it('a deeply frozen value is shared, wherever it stands', async () => {
+  const { a } = await startPair();
+  const role = { name: 'banned', rights: [{ on: new Entity(), text: 'x'.repeat(20_000) }] };
+  role.self = role;
+  freezeAll(role);
+  const load = () => Object.freeze({ at: new Date(5), roles: [role], seats: new Map([[role, 1]]) });
+  for (let read = 0; read < 2; read++) {
+    expect(await a.wrap('role', () => role)).toBe(role);
+    const user = await a.wrap('user', load);
+    expect([user.roles.indexOf(role), user.seats.get(role), Object.isFrozen(user)]).toEqual([0, 1, true]);
+  }
+  expect(a.stats().loads).toBe(2);
+});
+
+it.each([
+  ['a date', () => new Date(5), date => date.setTime(date.getTime() + 1)],
+  ['a Map', () => new Map(), map => map.set(map.size, 1).size],
+  ['a Set', () => new Set(), set => set.add(set.size).size],
+])('a frozen value that holds %s is copied, because that can still change', async (_name, create, change) => {
+  const { a } = await startPair();
+  const read = async () => change((await a.wrap('k', () => freezeAll({ rows: [{ part: create() }] }))).rows[0].part);
+  expect([await read(), await read(), a.stats().loads]).toEqual([change(create()), change(create()), 1]);
+});
+
+it('a constant keeps its identity, however its class keeps it', async () => {
+  class Plan {
+    static FREE = new Plan();
+    static LIST = [new Plan()];
+    static BY_NAME = { paid: new Plan() };
+    static BY_ID = new Map([[1, new Plan()]]);
+    static RETIRED = new Set([new (class extends Plan {})()]);
+    #seats = 1;
+    get seats() {
+      return this.#seats;
+    }
+  }
+  const { a } = await startPair();
+  const plans = [Plan.FREE, ...Plan.LIST, Plan.BY_NAME.paid, Plan.BY_ID.get(1), ...Plan.RETIRED];
+  await a.wrap('k', () => plans);
+  expect((await a.wrap('k', () => [])).map(plan => plans.indexOf(plan))).toEqual([0, 1, 2, 3, 4]);
+});
+
+const compiled = source => runInNewContext(`${source}; new Order()`);
+const PRIVATE_METHOD = 'class Order { net = 5; #tax() { return 1; } get gross() { return this.net + this.#tax(); } }';
+
+/** The compilers other than TypeScript are not installed, so these have the form of their output. */
+const withHelpers = (init, get, space = ' ') => `
+  var t = new WeakSet(), ${init} = (object, set) => set.add(object);
+  var ${get} = (object, set, method) => { if (!set.has(object)) throw new TypeError(); return method; };
+  class Order{constructor(){${init}(this,${space}t);this.net=5}get gross(){return this.net+${get}(this,${space}t,()=>1)()}}`;
+const withState = getter => `
+  var secrets = new WeakMap(), secretsOf = owner => secrets.get(owner) ?? { tax: 0 };
+  class Order { net = 5; constructor() { secrets.set(this, { tax: 1 }); } get gross() { return this.net + ${getter}; } }`;
+
+it.each([
+  ['a private method after TypeScript', transpile(PRIVATE_METHOD, { target: ScriptTarget.ES2021 })],
+  ['a private method after SWC', withHelpers('_class_private_method_init', '_class_private_method_get')],
+  ['a private method after Babel', withHelpers('_classPrivateMethodInitSpec', '_assertClassBrand')],
+  ['a private method after a minifier', withHelpers('a', 'b', '')],
+  ['a WeakMap behind a function', withState('secretsOf(this).tax')],
+  ['a WeakMap with a default', withState('(secrets.get(this) ?? { tax: 0 }).tax')],
+])('an entity with %s works on each read', async (_name, source) => {
+  const { a, warnings } = await startPair();
+  const read = async () => (await a.wrap('k', () => compiled(source))).gross;
+  expect([await read(), await read(), warnings]).toEqual([6, 6, [expect.stringContaining('private state')]]);
+});
+
+it('an entity that only memoizes in a WeakMap, or adds itself to its parent, is cached', async () => {
+  const labels = new WeakMap();
+  class Book {
+    id = 1;
+    get label() {
+      const known = labels.get(this);
+      if (known) return known;
+      labels.set(this, `book ${this.id}`);
+      return `book ${this.id}`;
+    }
+  }
+  class Page {
+    id = 1;
+    addTo(book) {
+      book.pages.add(this);
+      Reflect.set(this, 'book', book);
+    }
+  }
+  const { a } = await startPair();
+  await a.wrap('k', () => [new Book(), new Page()]);
+  expect((await a.wrap('k', () => []))[0].label).toBe('book 1');
 });
 
 class Money {

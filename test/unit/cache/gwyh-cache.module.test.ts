@@ -1,7 +1,8 @@
 import { Inject, Injectable, Logger, Module } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { GwyhCache, GwyhCacheModule, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhCache, GwyhCached, GwyhCacheModule, GwyhInvalidates, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
 import { MemoryLogger } from '../nest/memory-logger.js';
@@ -87,7 +88,40 @@ it("both caches warn through Nest's logger", async () => {
   const imports = [GwyhModule.forRoot({ network: new VirtualNetwork() }), GwyhCacheModule.forRoot()];
   const app = await Test.createTestingModule({ imports }).setLogger(logger).compile();
   onTestFinished(() => app.close());
-  await app.get(GwyhCache).wrap('k', () => 1);
+  await app.get(GwyhCache).wrap('k:undefined', () => 1);
   expect(new GwyhKeyvStore(app.get(GwyhNode)).capabilities).toBeUndefined();
-  expect(logger.of('warn')).toEqual([expect.stringContaining('stores nothing'), expect.stringContaining('Keyv 6')]);
+  expect(logger.of('warn')).toEqual([expect.stringContaining('is not cached'), expect.stringContaining('Keyv 6')]);
+});
+
+@Injectable()
+class Prices {
+  loads = 0;
+
+  @GwyhCached({ key: 'price' })
+  async find() {
+    return ++this.loads;
+  }
+
+  @GwyhInvalidates({ keys: ['price'] })
+  async change() {}
+}
+
+const withPrices = () => ({
+  imports: [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [] }), GwyhCacheModule.forRoot()],
+  providers: [Prices],
+});
+
+it('a testing module that is only compiled caches and invalidates', async () => {
+  const module = await Test.createTestingModule(withPrices()).compile();
+  onTestFinished(() => module.close());
+  const prices = module.get(Prices);
+  expect([await prices.find(), await prices.find(), module.get(GwyhNode).isRunning]).toEqual([1, 1, false]);
+  await prices.change();
+  expect([await prices.find(), await prices.find()]).toEqual([2, 2]);
+});
+
+it('an application that is not initialized stores nothing, since it gets no invalidations', async () => {
+  const app = await NestFactory.create({ module: class App {}, ...withPrices() }, { logger: false });
+  onTestFinished(() => app.close());
+  expect([await app.get(Prices).find(), await app.get(Prices).find()]).toEqual([1, 2]);
 });

@@ -74,6 +74,33 @@ it.each([
   expect(values).toEqual([1, 2]);
 });
 
+/** Lets 200 reads of one key run for a time. Returns how many have a value by then. */
+async function readTogether(cache, loader, ms) {
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+  onTestFinished(() => vi.useRealTimers());
+  let answered = 0;
+  for (let i = 0; i < 200; i++) void cache.wrap('k', () => loader(i)).then(() => answered++);
+  for (let passed = 0; passed < ms; passed += 1_000) await vi.advanceTimersByTimeAsync(1_000).then(() => sleep(0));
+  return answered;
+}
+const after = ms => new Promise(resolve => setTimeout(resolve, ms, 'value'));
+
+it('a load of 65 s is repeated by few of its readers, and the others get its value', async () => {
+  const { a } = await startPair();
+  expect([await readTogether(a, () => after(65_000), 66_000), a.stats().loads]).toEqual([190, 11]);
+});
+
+it('the readers of a load that hangs get the value of its first repeat', async () => {
+  const { a } = await startPair();
+  const answered = await readTogether(a, i => after(i === 0 ? 1e9 : 100), 62_000);
+  expect([answered, a.stats().loads]).toEqual([199, 11]);
+});
+
+it('the last of 200 readers runs its own loader in the end, since it may hold the only connection', async () => {
+  const { a } = await startPair();
+  expect(await readTogether(a, i => after(i === 199 ? 100 : 1e9), 137_000)).toBe(1);
+});
+
 it.each(['1000h', Infinity])(
   'with a maxLoadMs of %s, a reader keeps waiting for the load that it has joined',
   async maxLoadMs => {
