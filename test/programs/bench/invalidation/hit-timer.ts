@@ -1,22 +1,23 @@
 /** Times the hits of one cache, in a process of its own so that no other cache's code affects V8's optimizer. */
 import { serveQuestions } from '../processes.js';
-import { type HitCache, keyOf, listOf, type NestReader, rowsOf, TTL_MS, valueOf } from './workload.js';
+import { type HitCache, keyOf, listOf, type NestReader, type RowForm, rowsOf, TTL_MS, valueOf } from './workload.js';
 
-/** The kind of value is a `ValueKind`, or a number of rows. */
-const [, , , kind, redisUrl] = process.argv;
+/** The kind of value is a `ValueKind`, followed by the URL of Redis, or a number of rows followed by a `RowForm`. */
+const [, , , kind, detail] = process.argv;
 const rows = Number(kind) || undefined;
 
 const MAX_ROWS = 20_000;
-const ENTRIES = Math.min(1_000, MAX_ROWS / (rows ?? 1));
+const ENTRIES = detail === 'table' ? 1 : Math.min(1_000, MAX_ROWS / (rows ?? 1));
 
 let loads = 0;
-const load = () => (rows === undefined ? (kind === 'list' ? listOf : valueOf)(loads++) : rowsOf(loads++, rows));
+const load = () =>
+  rows === undefined ? (kind === 'list' ? listOf : valueOf)(loads++) : rowsOf(loads++, rows, detail as RowForm);
 
 /** Returns the call that reads a key, and loads it on a miss. */
 async function createReader(name: HitCache | NestReader): Promise<(key: string) => Promise<unknown>> {
   if (name === 'decorator') return (await import('./nest-readers.js')).readByDecorator(load);
   if (name === 'store') return (await import('./nest-readers.js')).readByCacheManager(load);
-  if (name === 'redis') return (await import('./nest-readers.js')).readByCacheManager(load, redisUrl);
+  if (name === 'redis') return (await import('./nest-readers.js')).readByCacheManager(load, detail);
   if (name === 'gwyh') {
     const { GwyhNode } = await import('../../../../lib/runtime/index.js');
     const { GwyhCache } = await import('../../../../lib/cache/index.js');

@@ -10,7 +10,9 @@ import {
   rowRatiosOf,
   SIZE_FIGURES,
   sizeRatiosOf,
+  tableRatiosOf,
   withDelay,
+  withFrozenRows,
 } from './result.js';
 import { judge } from './targets.js';
 import {
@@ -25,6 +27,7 @@ import {
   PER_SECOND,
   REPLICAS,
   ROW_COUNTS,
+  TABLE_ROWS,
   VALUE_KINDS,
   type ValueKind,
 } from './workload.js';
@@ -45,6 +48,13 @@ export const HIT_HEAD = ['Cache', 'CPU per hit, µs', 'Ratio to lru-cache'];
 export const DELAYED_HEAD = [`With a delay of ${DELAY_MS} ms`, 'p50, ms', 'p99, ms', 'Lost'];
 export const NEST_HIT_HEAD = ['A hit through', 'A small object, µs', `A list of ${LIST_ROWS} of them, µs`];
 export const ROW_HIT_HEAD = ['CPU per hit, µs', ...ROW_COUNTS.map(rows => `Rows: ${rows.toLocaleString('en')}`)];
+export const FROZEN_HIT_HEAD = ['CPU per hit of frozen rows, µs', ...ROW_HIT_HEAD.slice(1)];
+export const TABLE_HIT_HEAD = [
+  'CPU per hit of a deeply frozen value, µs',
+  'One row',
+  `${TABLE_ROWS.toLocaleString('en')} rows`,
+  'Ratio',
+];
 export const SIZE_HEAD = ['Entries', 'Hit, µs', 'Miss, µs', 'Invalidation, µs', 'Longest pause, ms'];
 
 export const INVALIDATION_LOAD = `Each of ${REPLICAS} replicas caches the same keys, and invalidates ${PER_SECOND} of them a second.`;
@@ -60,6 +70,8 @@ Figures are the median and range of ${runs} run(s) of ${seconds} s, after ${warm
     textTable(HIT_HEAD, hitCells([result])),
     textTable(NEST_HIT_HEAD, nestHitCells([result])),
     textTable(ROW_HIT_HEAD, rowHitCells([result])),
+    textTable(FROZEN_HIT_HEAD, rowHitCells([withFrozenRows(result)])),
+    textTable(TABLE_HIT_HEAD, tableHitCells([result])),
     textTable(SIZE_HEAD, sizeCells([result])),
     verdictsText(judge(result)),
   ].join('\n');
@@ -125,6 +137,12 @@ export function rowHitCells(results: readonly InvalidationResult[]): string[][] 
     row('Ratio of wrap() to bentocache', (result, rows) => rowRatiosOf(result, rows, 'gwyh')),
     row('Ratio of @GwyhCached() to bentocache', (result, rows) => rowRatiosOf(result, rows, 'decorator')),
   ];
+}
+
+export function tableHitCells(results: readonly InvalidationResult[]): string[][] {
+  const runs = results.flatMap(({ tableHitsUs = [] }) => tableHitsUs);
+  const columns = [runs.map(({ row }) => row), runs.map(({ table }) => table), results.flatMap(tableRatiosOf)];
+  return [[HIT_TITLES.gwyh, ...columns.map(values => spreadText(values))]];
 }
 
 export function sizeCells(results: readonly InvalidationResult[]): string[][] {

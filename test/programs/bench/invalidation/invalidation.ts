@@ -5,7 +5,7 @@ import { choicesOption, countOption } from '../list-option.js';
 import { checkRequirements } from '../requirements.js';
 import { invalidationTable } from './invalidation-table.js';
 import { measureContender } from './measure-contender.js';
-import { measureHits, measureNestHits, measureRowHits, measureSizes } from './measure-hits.js';
+import { measureHits, measureNestHits, measureRowHits, measureSizes, measureTableHits } from './measure-hits.js';
 import { DELAYED, type Network, ONE_HOST } from './networks.js';
 import type { InvalidationResult } from './result.js';
 import { poissonSchedule } from './schedule.js';
@@ -53,8 +53,14 @@ export const invalidation: Bench<InvalidationResult> = {
       nestHitsUs.push({ small: await measureNestHits(hits, 'small'), list: await measureNestHits(hits, 'list') });
     }
     const rowHitsUs = [];
+    const frozenHitsUs = [];
+    const tableHitsUs = [];
     for (let run = 0; run < (parts.includes('rows') ? runs : 0); run++) {
-      for (const rows of ROW_COUNTS) rowHitsUs.push({ rows, ...(await measureRowHits(hits, rows)) });
+      for (const rows of ROW_COUNTS) {
+        rowHitsUs.push({ rows, ...(await measureRowHits(hits, rows, 'plain')) });
+        frozenHitsUs.push({ rows, ...(await measureRowHits(hits, rows, 'frozen')) });
+      }
+      tableHitsUs.push(await measureTableHits(hits));
     }
     const sizes = parts.includes('sizes') ? await measureSizes(defaults.sizes, runs) : [];
     const bentocacheVersion = versionOf('bentocache');
@@ -68,6 +74,8 @@ export const invalidation: Bench<InvalidationResult> = {
       hitsUs,
       nestHitsUs,
       rowHitsUs,
+      frozenHitsUs,
+      tableHitsUs,
       sizes,
     };
   },

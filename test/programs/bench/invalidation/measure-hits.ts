@@ -1,7 +1,7 @@
 import { Worker } from '../processes.js';
 import { median, rounded, roundedAll } from '../statistics.js';
 import { startBroker } from '../transports/broker.js';
-import type { SizeFigures, SizeResult } from './result.js';
+import type { SizeFigures, SizeResult, TableHits } from './result.js';
 import {
   COPYING_CACHES,
   type CopyingCache,
@@ -9,6 +9,8 @@ import {
   type HitCache,
   NEST_READERS,
   type NestReader,
+  type RowForm,
+  TABLE_ROWS,
   type ValueKind,
 } from './workload.js';
 
@@ -27,8 +29,17 @@ export function measureHits(hits: number): Promise<Record<HitCache, number>> {
 }
 
 /** The CPU time of a hit with this many rows, µs. */
-export function measureRowHits(hits: number, rows: number): Promise<Record<CopyingCache, number>> {
-  return timeHits(COPYING_CACHES, Math.ceil(hits / rows), 'cpu', [`${rows}`]);
+export function measureRowHits(hits: number, rows: number, form: RowForm): Promise<Record<CopyingCache, number>> {
+  return timeHits(COPYING_CACHES, Math.ceil(hits / rows), 'cpu', [`${rows}`, form]);
+}
+
+/** The CPU time of a hit of one deeply frozen row, and of a table of them, µs. */
+export async function measureTableHits(hits: number): Promise<TableHits> {
+  const args = [1, TABLE_ROWS].map(rows => ['gwyh', `${rows}`, 'table']);
+  const samples = await withTimers(HIT_TIMER, args, timers =>
+    takeTurns<number>(timers, HIT_ROUNDS, () => ({ hits, clock: 'cpu' })),
+  );
+  return { row: rounded(median(samples[0]!)), table: rounded(median(samples[1]!)) };
 }
 
 /** The elapsed time of a hit, µs, since a reader of Redis also waits. */

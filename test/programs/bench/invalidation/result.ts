@@ -29,6 +29,12 @@ export interface SizeResult {
   readonly releaseDelayMs: number;
 }
 
+/** The CPU time of a hit of a deeply frozen value, µs. */
+export interface TableHits {
+  readonly row: number;
+  readonly table: number;
+}
+
 /** The runs follow one warm-up, without a pause. */
 export interface Durations {
   readonly warmUpSeconds: number;
@@ -47,12 +53,24 @@ export interface InvalidationResult extends Durations {
   readonly nestHitsUs?: readonly Record<ValueKind, Record<NestReader, number>>[];
   /** The CPU time of a hit in each run, µs, by the number of its rows. */
   readonly rowHitsUs?: readonly ({ readonly rows: number } & Record<CopyingCache, number>)[];
+  /** The same for frozen rows. */
+  readonly frozenHitsUs?: InvalidationResult['rowHitsUs'];
+  readonly tableHitsUs?: readonly TableHits[];
   readonly sizes?: readonly SizeResult[];
 }
 
 /** The result with the figures of the delayed network in place of the others. */
 export function withDelay(result: InvalidationResult): InvalidationResult {
   return { ...result, contenders: result.delayed ?? {} };
+}
+
+/** The result with the figures of the frozen rows in place of the others. */
+export function withFrozenRows(result: InvalidationResult): InvalidationResult {
+  return { ...result, rowHitsUs: result.frozenHitsUs ?? [] };
+}
+
+export function tableRatiosOf({ tableHitsUs = [] }: InvalidationResult): number[] {
+  return tableHitsUs.map(({ row, table }) => table / row);
 }
 
 export function nestRatiosOf(

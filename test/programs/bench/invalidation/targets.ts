@@ -7,7 +7,9 @@ import {
   rowRatiosOf,
   SIZE_FIGURES,
   sizeRatiosOf,
+  tableRatiosOf,
   withDelay,
+  withFrozenRows,
 } from './result.js';
 import { ROW_COUNTS } from './workload.js';
 
@@ -19,14 +21,20 @@ export function judge(result: InvalidationResult): Verdict[] {
     ...medianAtMost('invalidation', 'p50, gwyh / Redis transport', ratiosOf(result, 'redis', 'p50Ms'), 0.9),
     ...totals.map(name => atMost('invalidation', name, gwyh![name], 0)),
     ...medianAtMost('hit', 'CPU, gwyh / lru-cache', hitRatiosOf(result, 'gwyh'), 1.5),
-    ...ROW_COUNTS.flatMap(rows =>
-      (['gwyh', 'decorator'] as const).flatMap(cache =>
-        medianAtMost(`hit of Rows: ${rows}`, `CPU, ${cache} / bentocache`, rowRatiosOf(result, rows, cache), 0.5),
-      ),
-    ),
+    ...judgeRows('Rows', result),
+    ...judgeRows('Frozen rows', withFrozenRows(result)),
+    ...medianAtMost('hit of a frozen table', 'CPU, table / one row', tableRatiosOf(result), 2),
     ...medianAtMost('with a delay', 'p50, gwyh / Redis transport', ratiosOf(withDelay(result), 'redis', 'p50Ms'), 0.8),
     ...medianAtMost('hit', 'decorator / lru-cache', nestRatiosOf(result, 'small', 'decorator', 'lru-cache'), 2),
     ...medianAtMost('hit of a list', 'GwyhKeyvStore / Redis', nestRatiosOf(result, 'list', 'store', 'redis'), 0.15),
     ...SIZE_FIGURES.flatMap(figure => medianAtMost('ten times the entries', figure, sizeRatiosOf(result, figure), 3)),
   ];
+}
+
+function judgeRows(title: string, result: InvalidationResult): Verdict[] {
+  return ROW_COUNTS.flatMap(rows =>
+    (['gwyh', 'decorator'] as const).flatMap(cache =>
+      medianAtMost(`hit of ${title}: ${rows}`, `CPU, ${cache} / bentocache`, rowRatiosOf(result, rows, cache), 0.5),
+    ),
+  );
 }

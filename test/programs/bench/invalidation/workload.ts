@@ -19,6 +19,12 @@ export const COPYING_CACHES = ['gwyh', 'decorator', 'bentocache'] as const;
 export type CopyingCache = (typeof COPYING_CACHES)[number];
 export const ROW_COUNTS = [1, 20, 1_000] as const;
 
+/** The rows of a deeply frozen table, whose hit is compared with that of one such row. */
+export const TABLE_ROWS = 50_000;
+
+/** `frozen` rows still hold a date, so they are copied. A `table` has a number instead, and is shared. */
+export type RowForm = 'plain' | 'frozen' | 'table';
+
 export const REPLICAS = 8;
 
 /** In the rows with a delay: the replicas, and the time from any host to another. */
@@ -51,15 +57,18 @@ export function listOf(id: number): object {
 }
 
 /** What a query returns: one row, or an array of them. Each has ten fields, with a date and an array. */
-export function rowsOf(id: number, count: number): object {
-  const rows = Array.from({ length: count }, (_, row) => ({
-    ...valueOf(id + row),
-    sku: `SKU-${id + row}`,
-    stock: row,
-    shopId: 7,
-    discount: null,
-    createdAt: new Date(1_700_000_000_000 + row),
-    tags: ['new', 'sale'],
-  }));
-  return count === 1 ? rows[0]! : rows;
+export function rowsOf(id: number, count: number, form: RowForm): object {
+  const lock = form === 'plain' ? <Part>(part: Part) => part : Object.freeze;
+  const rows = Array.from({ length: count }, (_, row) =>
+    lock({
+      ...valueOf(id + row),
+      sku: `SKU-${id + row}`,
+      stock: row,
+      shopId: 7,
+      discount: null,
+      createdAt: form === 'table' ? 1_700_000_000_000 + row : new Date(1_700_000_000_000 + row),
+      tags: lock(['new', 'sale']),
+    }),
+  );
+  return count === 1 ? rows[0]! : lock(rows);
 }

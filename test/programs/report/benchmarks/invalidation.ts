@@ -1,6 +1,7 @@
 import {
   DELAYED_HEAD,
   delayedCells,
+  FROZEN_HIT_HEAD,
   HIT_HEAD,
   hitCells,
   INVALIDATION_HEAD,
@@ -10,9 +11,11 @@ import {
   nestHitCells,
   ROW_HIT_HEAD,
   rowHitCells,
+  TABLE_HIT_HEAD,
+  tableHitCells,
 } from '../../bench/invalidation/invalidation-table.js';
 import { HIT_ROUNDS } from '../../bench/invalidation/measure-hits.js';
-import type { InvalidationResult } from '../../bench/invalidation/result.js';
+import { type InvalidationResult, withFrozenRows } from '../../bench/invalidation/result.js';
 import { DELAY_MS, DELAYED_REPLICAS } from '../../bench/invalidation/workload.js';
 import { markdownTable } from '../text.js';
 import type { Section } from './section.js';
@@ -54,11 +57,17 @@ export const hits: Section<InvalidationResult> = {
       `Both caches give each reader its own copy by default. A row has ten fields, with a date and an array.`,
       markdownTable(ROW_HIT_HEAD, rowHitCells(results)),
     ];
+    const withFrozen = [
+      `Freezing does not protect a date, so frozen rows are still copied. With a number in its place, all readers share them.`,
+      markdownTable(FROZEN_HIT_HEAD, rowHitCells(results.map(withFrozenRows))),
+      markdownTable(TABLE_HIT_HEAD, tableHitCells(results)),
+    ];
     return [
       `A hit is one awaited read of a small object with a TTL, among 1,000 entries. Each cache has a process of its own. They take
 turns, and a run gives the median of ${HIT_ROUNDS} rounds.`,
       markdownTable(HIT_HEAD, hitCells(results)),
       ...(results.some(({ rowHitsUs = [] }) => rowHitsUs.length > 0) ? withRows : []),
+      ...(results.some(({ frozenHitsUs = [] }) => frozenHitsUs.length > 0) ? withFrozen : []),
       `The same reads in a Nest application, as elapsed time. cache-manager is \`get()\` of \`CacheModule\`, and Redis is on loopback.`,
       markdownTable(NEST_HIT_HEAD, nestHitCells(results)),
     ];
