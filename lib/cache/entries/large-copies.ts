@@ -17,7 +17,7 @@ const REMEDY = 'Freeze it and each object in it, so that all readers share it. O
 const waiting: { readonly bytes: number; readonly resume: () => void }[] = [];
 let bytesOfTurn = 0;
 
-const lastSeconds = new WeakMap<Snapshot, { readonly endsAt: number; bytes: number }>();
+const lastSeconds = new WeakMap<Snapshot, { readonly endsAt: number; copies: number }>();
 
 export function isLarge(snapshot: Snapshot | undefined): snapshot is Snapshot {
   return snapshot !== undefined && snapshot.copyBytes >= MIN_PACED_BYTES;
@@ -26,16 +26,16 @@ export function isLarge(snapshot: Snapshot | undefined): snapshot is Snapshot {
 /** Spreads large copies over turns of the event loop, so that the first readers can finish before all have one. */
 export async function waitToCopy(snapshot: Snapshot, key: NamedKey, warnings: KeyWarnings): Promise<void> {
   const bytes = snapshot.copyBytes;
-  if (bytes >= MIN_COSTLY_BYTES && addToSecond(snapshot) > 2 * TURN_BYTES)
+  if (bytes >= MIN_COSTLY_BYTES && countInSecond(snapshot) * bytes > 2 * TURN_BYTES)
     warnings.warn('GWYH_CACHE_COPY_COSTLY', key, `is large and read often, and each read makes a copy. ${REMEDY}`);
   if (waiting.length > 0 || !admit(bytes)) await new Promise<void>(resume => waiting.push({ bytes, resume }));
 }
 
-/** Returns the bytes of the snapshot's copies in this second. */
-function addToSecond(snapshot: Snapshot): number {
+/** Counts a copy of the snapshot, and returns how many this second has had. */
+function countInSecond(snapshot: Snapshot): number {
   const now = performance.now();
-  if (now >= (lastSeconds.get(snapshot)?.endsAt ?? 0)) lastSeconds.set(snapshot, { endsAt: now + 1_000, bytes: 0 });
-  return (lastSeconds.get(snapshot)!.bytes += snapshot.copyBytes);
+  if (now >= (lastSeconds.get(snapshot)?.endsAt ?? 0)) lastSeconds.set(snapshot, { endsAt: now + 1_000, copies: 0 });
+  return ++lastSeconds.get(snapshot)!.copies;
 }
 
 function admit(bytes: number): boolean {

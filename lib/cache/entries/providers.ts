@@ -18,15 +18,14 @@ let lastId = 0;
 
 /** A method that two classes inherit has two identities, since each may read its own table. So has one of two singletons. */
 export function declareMethod(prototype: object, name: string | symbol): Identify {
-  const byClass = new WeakMap<object, Record<number, MethodIdentity>>();
+  const byClass = new WeakMap<object, Map<number, MethodIdentity>>();
+  // The declaring class separates an override from the method that it calls through `super`.
+  const nameOn = (type: Function): string => `${type.name} ${prototype.constructor.name}.${String(name)}`;
   const identify: Identify = instance => {
     // A Proxy around the provider may wrap the function that `instance.constructor` returns.
     const type: Function = Object.getPrototypeOf(instance).constructor;
-    return (byClass.getOrInsertComputed(type, () => ({}))[instance[NUMBER] ?? 0] ??= {
-      id: ++lastId,
-      // The declaring class separates an override from the method that it calls through `super`.
-      name: `${type.name} ${prototype.constructor.name}.${String(name)}`,
-    });
+    const methods = byClass.getOrInsertComputed(type, () => new Map());
+    return methods.getOrInsertComputed(instance[NUMBER] ?? 0, () => ({ id: ++lastId, name: nameOn(type) }));
   };
   declarations.getOrInsert(prototype, []).push(identify);
   return identify;

@@ -208,6 +208,17 @@ describe('methods with one key', () => {
 
 const notCached = cause => [expect.stringMatching(new RegExp(`${cause}.*reason: key.*default.*key: \\(\\) => 'all'`))];
 
+async function startWithKey(keyOf) {
+  class Reports {
+    @GwyhCached({ key: keyOf })
+    async find(user, _optional) {
+      return user.sub;
+    }
+  }
+  const { app, warnings, loads } = await start({ providers: [Reports] });
+  return { warnings, loads, read: (...users) => Promise.all(users.map(user => app.get(Reports).find(user))) };
+}
+
 describe('a key that cannot tell two calls apart', () => {
   it.each([
     ['the key contains "undefined"', (cache, user, load) => cache.wrap(`orders:${user.id}`, load)],
@@ -281,17 +292,6 @@ describe('a key that cannot tell two calls apart', () => {
     const values = [await call(app.get(Lists)), await call(app.get(Lists))];
     expect([values, warnings]).toEqual(isCached ? [[1, 1], []] : [[1, 2], notCached('because the key')]);
   });
-
-  async function startWithKey(keyOf) {
-    class Reports {
-      @GwyhCached({ key: keyOf })
-      async find(user, _optional) {
-        return user.sub;
-      }
-    }
-    const { app, warnings, loads } = await start({ providers: [Reports] });
-    return { warnings, loads, read: (...users) => Promise.all(users.map(user => app.get(Reports).find(user))) };
-  }
 
   it.each([
     (user, page) => `orders:${user.id}:${page ?? 1}`,

@@ -103,21 +103,21 @@ describe('readers that have joined a load', () => {
   });
 });
 
+const uncopyable = () => sleep(100).then(() => ({ total: () => 1 }));
+const plain = () => sleep(100).then(() => ({ total: 1 }));
+
+/** `burst()` returns how many loads three concurrent reads take, and how many milliseconds. */
+async function startBursts() {
+  const { cache } = await start();
+  return async (key, loader) => {
+    const [{ loads }, startedAt] = [cache.stats(), performance.now()];
+    const reads = Promise.all([1, 2, 3].map(() => cache.wrap(key, loader))).then(() => performance.now());
+    await vi.advanceTimersByTimeAsync(1_000);
+    return [cache.stats().loads - loads, (await reads) - startedAt];
+  };
+}
+
 describe('readers of a value that cannot be copied', () => {
-  const uncopyable = () => sleep(100).then(() => ({ total: () => 1 }));
-  const plain = () => sleep(100).then(() => ({ total: 1 }));
-
-  /** `burst()` returns how many loads three concurrent reads take, and how many milliseconds. */
-  async function startBursts() {
-    const { cache } = await start();
-    return async (key, loader) => {
-      const [{ loads }, startedAt] = [cache.stats(), performance.now()];
-      const reads = Promise.all([1, 2, 3].map(() => cache.wrap(key, loader))).then(() => performance.now());
-      await vi.advanceTimersByTimeAsync(1_000);
-      return [cache.stats().loads - loads, (await reads) - startedAt];
-    };
-  }
-
   it('wait only for their own load once that is known, also for other keys with that prefix', async () => {
     const burst = await startBursts();
     await burst('report:1', uncopyable);
