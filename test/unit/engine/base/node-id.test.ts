@@ -9,8 +9,8 @@ function counting() {
 }
 
 describe('a node id', () => {
-  it('is 32 random lower-case hex digits', () => {
-    expect(randomNodeId(counting())).toBe('000102030405060708090a0b0c0d0e0f');
+  it('is 32 lower-case hex digits, which are random except for a fixed mark', () => {
+    expect(randomNodeId(counting())).toBe('0001020304050607677779680c0d0e0f');
   });
 
   it('round-trips through bytes', () => {
