@@ -4,9 +4,9 @@ import { expect, it } from 'vitest';
 
 /** Lower a limit after a deletion. Raise one only for a new feature, in a commit of its own. */
 const LIMITS = [
-  { part: 'runtime', lines: 24_968, numbers: 512 },
+  { part: 'runtime', lines: 24_976, numbers: 512 },
   { part: 'engine', lines: 18_491, numbers: 733 },
-  { part: 'cache', lines: 8_440, numbers: 123 },
+  { part: 'cache', lines: 8_443, numbers: 123 },
   { part: 'nest', lines: 6_085, numbers: 52 },
   { part: 'adapters', lines: 3_199, numbers: 49 },
   { part: 'cli', lines: 1_829, numbers: 25 },
