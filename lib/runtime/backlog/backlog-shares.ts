@@ -1,5 +1,6 @@
 import { type HandlerLoad, type NodeId, put, TYPICAL_SEGMENT_BYTES } from '../../engine/index.js';
 import type { HandlerQueue, WaitingEvent } from './handler-queue.js';
+import { LoopQueue } from './loop-queue.js';
 
 /** An origin is slowed once this many of its events or their segments wait, until none has had to for `RELEASE_MS`. */
 const BURST_EVENTS = 128;
@@ -53,17 +54,18 @@ export class BacklogShares {
     share.waitedAt = now;
     count(share, queue, event, 1);
     const isBurst = share.waitingEvents >= BURST_EVENTS || share.waitingSegments >= BURST_SEGMENTS;
-    // Own handlers that have finished nothing may be waiting for the emitting code, or for a test to advance its timers.
-    const knowsRate = queue.knowsItsRate && (event.origin.id !== this.self || queue.finishedPerSecond > 0);
-    const isMany = (isBurst && knowsRate) || backlogBytes >= this.maxBytes / 8;
+    // Quick handlers clear a burst in their next slice, so a wait for the event loop counts only if it outlasts one.
+    const isMany = (isBurst && (queue.hasMoved || !(queue instanceof LoopQueue))) || backlogBytes >= this.maxBytes / 8;
     if (wasLimited || !isMany || queue.isStuck(now, STOP_SLOWING_MS)) return false;
     share.isSlowed = true;
     return true;
   }
 
-  remove(queue: HandlerQueue, event: WaitingEvent): void {
+  /** Returns whether it was the last of this node's own events that have slowed it. */
+  remove(queue: HandlerQueue, event: WaitingEvent): boolean {
     const share = this.shares.get(event.origin.id);
     if (share?.events.get(queue)) count(share, queue, event, -1);
+    return share?.isSlowed === true && share.waitingEvents === 0 && event.origin.id === this.self;
   }
 
   /** Call periodically while it is not empty. */
@@ -82,19 +84,20 @@ export class BacklogShares {
   loadOf(origin: NodeId, backlogBytes: number, now: number): Omit<HandlerLoad, 'utilization'> {
     const share = this.shares.get(origin);
     if (share === undefined) return { waiting: 0, room: Infinity };
-    const room = share.isSlowed ? this.roomOf(share, backlogBytes, now) : Infinity;
+    const room = share.isSlowed ? this.roomOf(share, origin === this.self, backlogBytes, now) : Infinity;
     const isFull = room === 'full';
     let waiting = 0;
     for (const [queue, events] of share.events) if (isFull || hasRecentEvents(share, queue, now)) waiting += events;
     return { waiting, room: isFull ? 0 : room, isFull };
   }
 
-  private roomOf(share: Share, backlogBytes: number, now: number): number | 'full' {
+  private roomOf(share: Share, isOwn: boolean, backlogBytes: number, now: number): number | 'full' {
     const queues = this.queuesOf(share, now);
     if (queues.length === 0) return Infinity;
     let origins = 0;
     for (const { isSlowed } of this.shares.values()) if (isSlowed) origins++;
-    const fed = queues.filter(queue => hasRecentEvents(share, queue, now));
+    // Own handlers that have finished nothing may be waiting for the emit, or for a test to advance its timers.
+    const fed = queues.filter(queue => hasRecentEvents(share, queue, now) && (queue.hasMoved || !isOwn));
     const byTime = Math.min(...fed.map(queue => SPARE_EVENTS + queue.finishedPerSecond - queue.length)) / origins;
     // What stuck queues hold is dropped first when memory runs out.
     let stuckBytes = 0;

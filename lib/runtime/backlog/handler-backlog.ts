@@ -176,7 +176,9 @@ export class HandlerBacklog {
   }
 
   private release(queue: HandlerQueue, event: WaitingEvent): void {
-    if (event.group === undefined) this.shares.remove(queue, event);
+    // An emit that waits for own handlers must not depend on a timer, because a test's clock may stand still.
+    if (event.group === undefined && this.shares.remove(queue, event))
+      this.host.handlersBehind(this.host.id, this.lane);
     this.bytes -= event.bytes;
     this.waiting.end();
   }

@@ -42,6 +42,8 @@ export class HandlerQueue implements ReadyQueue {
   bytes = 0;
   /** The number of waiting events. */
   length = 0;
+  /** Whether an event has left it since it last began to fill. */
+  hasMoved = false;
   readonly line = new WaitingLine();
   /** Shows the waiting events in the statistics of their pattern. */
   meter: Meter | undefined;
@@ -90,11 +92,6 @@ export class HandlerQueue implements ReadyQueue {
     return this.isLimited ? undefined : this.waiting.peek()?.since;
   }
 
-  /** Whether `finishedPerSecond` is fit for slowing a sender. */
-  get knowsItsRate(): boolean {
-    return true;
-  }
-
   /** How much longer than in other queues its events may wait before `missed` is raised, ms. */
   get extraWaitMs(): number {
     return this.maxWaitMs < Infinity ? this.maxWaitMs - MAX_WAIT_MS : 0;
@@ -141,6 +138,7 @@ export class HandlerQueue implements ReadyQueue {
 
   push(event: WaitingEvent, now: number): void {
     if (this.length === 0) this.progressAt = now;
+    this.hasMoved &&= this.length > 0;
     this.waiting.push(event);
     this.length++;
     this.bytes += event.bytes;
@@ -219,6 +217,7 @@ export class HandlerQueue implements ReadyQueue {
   private uncount(event: WaitingEvent): void {
     const { waiting } = this;
     this.length--;
+    this.hasMoved = true;
     this.bytes -= event.bytes;
     this.countWaiting(event, -1);
     while (waiting.length > 0 && waiting.peek()!.run === undefined) waiting.shift();

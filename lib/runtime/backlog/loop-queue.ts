@@ -20,11 +20,6 @@ export class LoopQueue extends HandlerQueue {
     return true;
   }
 
-  /** Quick handlers clear a burst in their next slice, so only a backlog that outlasts one says anything about their rate. */
-  override get knowsItsRate(): boolean {
-    return this.starts > 0;
-  }
-
   override get finishedPerSecond(): number {
     return this.startsPerSecond;
   }

@@ -31,7 +31,7 @@ export class OwnBacklog extends Consumer {
     return this.load?.isFull === true;
   }
 
-  /** Call when the handlers have fallen behind. Follows them until they have caught up. */
+  /** Call when the handlers have fallen behind, and when their last event starts. Follows them in between. */
   follow(): void {
     const { scheduler, messenger } = this.parts;
     const load = this.parts.handlerLoad(messenger.self.id);
@@ -53,7 +53,9 @@ export class OwnBacklog extends Consumer {
 
   isBehind(share: number): boolean {
     const { load } = this;
-    return load !== undefined && (this.isMemoryShort || this.pending > share * (load.waiting + load.room));
+    // Events in transit alone hold no emit: on a virtual network that stands still, they never arrive.
+    if (load === undefined || load.waiting === 0) return false;
+    return this.isMemoryShort || this.pending > share * (load.waiting + load.room);
   }
 
   /** Handlers that are stuck set no limit, so they are never behind. */

@@ -93,3 +93,32 @@ it('a loop does not wait for handlers that go on only after it, as under fake ti
   await cluster.pass(13_000, 20);
   expect(handled.saved).toBe(600);
 });
+
+it('a handler that has started at once does not wait for itself, also after an earlier backlog', async () => {
+  const next = async ({ children = 0 }, { importAll }) => {
+    const startedAt = cluster.network.now();
+    await importAll(children, () => ({}));
+    slowestMs = Math.max(slowestMs, cluster.network.now() - startedAt);
+  };
+  let slowestMs = 0;
+  const { cluster, emit, handled } = await start({ saved: { concurrency: 1, next } });
+  for (const _ of numbers(5)) await emit('saved', {});
+  await cluster.pass(500);
+  await emit('saved', { children: 400 });
+  await cluster.pass(15_000, 5);
+  expect(handled.saved).toBe(406);
+  expect(slowestMs).toBeLessThan(1_000);
+});
+
+it('a loop does not wait for a virtual network that stands still', async () => {
+  const cluster = createAppCluster();
+  let handled = 0;
+  const save = () => new Promise(setImmediate).then(() => handled++);
+  const { client } = await startApp(cluster, 'shop', [on('saved', { concurrency: 1 }, save)]);
+  await cluster.pass(1_000, 100);
+  for (const count of [200, 200, 1_000, 1_000]) {
+    for (const id of numbers(count)) await lastValueFrom(client.emit('saved', { id }));
+    await cluster.network.run(10);
+  }
+  await expect.poll(() => handled, { timeout: 10_000 }).toBe(2_400);
+});

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BacklogShares } from '../../../../lib/runtime/backlog/backlog-shares.js';
+import { LoopQueue } from '../../../../lib/runtime/backlog/loop-queue.js';
 import { times } from './lab.js';
 
 const MAX_BYTES = 80_000_000;
@@ -8,7 +9,6 @@ const MANY_BYTES = MAX_BYTES / 8;
 let shares, queue;
 
 const createQueue = (fields = {}) => ({
-  knowsItsRate: true,
   finishedPerSecond: 0,
   length: 0,
   bytes: 0,
@@ -39,7 +39,7 @@ describe('an origin is told to slow down', () => {
   });
 
   it('for a queue of unknown rate only when an eighth of the memory is used', () => {
-    queue.knowsItsRate = false;
+    queue = new LoopQueue(undefined);
     expect(times(200, () => add({ total: MANY_BYTES - 1 }))).not.toContain(true);
     expect([load().room, add({ total: MANY_BYTES }), load().room]).toEqual([Infinity, true, 32]);
   });

@@ -203,16 +203,16 @@ describe('the queue for the event loop', () => {
   it('knows its rate only from the starts of the present backlog', () => {
     const loop = new LoopQueue(undefined);
     const events = times(3, () => push(loop, 500));
-    expect([loop.isBusy, loop.knowsItsRate]).toEqual([true, false]);
+    expect([loop.isBusy, loop.hasMoved]).toEqual([true, false]);
     // The time counts as at least one slice of 30 ms.
     loop.take(events[0], 500);
-    expect([loop.knowsItsRate, loop.finishedPerSecond]).toEqual([true, 1_000 / 30]);
+    expect([loop.hasMoved, loop.finishedPerSecond]).toEqual([true, 1_000 / 30]);
     push(loop, 550);
     loop.take(events[1], 600);
     expect(loop.finishedPerSecond).toBe(20);
     for (const event of loop.list()) loop.take(event, 600);
     push(loop, 700);
-    expect(loop.knowsItsRate).toBe(false);
+    expect(loop.hasMoved).toBe(false);
   });
 
   it('halves the weight of starts that are older than a second', () => {
