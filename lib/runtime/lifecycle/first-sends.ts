@@ -1,6 +1,7 @@
 import { type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js';
 import { GwyhClosedError, GwyhNotReadyError } from '../../shared/index.js';
 import { hasFakeTimers, isTestWorker } from '../config/test-worker.js';
+import { MAX_WAIT_MS } from '../delivery/pacing/wait.js';
 import type { EarlyEvent, JoinWait } from '../events/emitter.js';
 import { FORGET_MS } from '../groups/base/known-groups.js';
 import type { OutgoingEvent, OutgoingRoute } from '../groups/owner/outgoing-event.js';
@@ -37,14 +38,16 @@ interface Arrival extends PromiseWithResolvers<void> {
 
 /**
  * Holds the promises of a node's first events and invalidations until they have left it, because a script may exit as
- * soon as its call completes. A server keeps running, so its calls are not held. The messages themselves are never
- * delayed. Times are monotonic ms.
+ * soon as its call completes. A server keeps running, so `releaseServer()` lets its calls go. The messages themselves
+ * are never delayed. Times are monotonic ms.
  */
 export class FirstSends implements JoinWait {
   private readonly startedAt: number;
   /** False once the node has joined and knows its members' groups, or has turned out to be alone. */
   private expectsJoin: boolean;
   private arrival: Arrival | undefined;
+  /** Before this, a server waits too. */
+  private serverWaitsUntil = -Infinity;
   /** The first job of each route that waits for a registration. Later ones leave right behind it. */
   private readonly jobs = new Map<OutgoingRoute, { event: OutgoingEvent } & PromiseWithResolvers<void>>();
   private readonly timer = new Timer(now => this.poll(now));
@@ -91,6 +94,8 @@ export class FirstSends implements JoinWait {
 
   /** Call after an invalidation, which needs no groups. */
   afterInvalidation(): Promise<void> | undefined {
+    // The user's next request may read on another instance, so a route waits as long as a healthy join can take.
+    this.serverWaitsUntil = this.startedAt + MAX_WAIT_MS;
     return this.parts.joinState.hasJoined ? undefined : this.afterEmit();
   }
 
@@ -116,7 +121,7 @@ export class FirstSends implements JoinWait {
 
   /** Ends the wait if the application is a server. Returns whether it is over. */
   private releaseServer(now: number): boolean {
-    if (!this.parts.isServer() || this.isStranded(now)) return false;
+    if (!this.parts.isServer() || now < this.serverWaitsUntil || this.isStranded(now)) return false;
     if (!this.parts.joinState.hasJoined) this.node.messaging.scheduler.at(this.keepTimer, this.startedAt + SILENCE_MS);
     this.release();
     return true;

@@ -71,6 +71,15 @@ it('a new server does not wait for a worker that has vanished', async () => {
   await expect.poll(() => seed.runs.toSorted(), PATIENT).toEqual(['event', 'job', 'service']);
 });
 
+it("a new server's invalidation gives the join a second, so that no other instance serves the old value", async () => {
+  const peers = [await freeAddress()];
+  const createdAt = performance.now();
+  const { app, node } = await start({ peers });
+  await app.listen(0, '127.0.0.1');
+  expect(await outcomeOf(new GwyhCache(node).invalidate('a'))).toBe('sent');
+  expect(performance.now() - createdAt).toBeGreaterThanOrEqual(1_000);
+});
+
 it('a server whose seed stays down keeps the events that it has accepted, and refuses more after 15 s', async () => {
   const seed = await freeAddress();
   const { app, send } = await start({ peers: [seed] });
