@@ -41,8 +41,8 @@ export const CONFIG_WARNINGS: Entries<'CONFIG'> = {
   },
   GWYH_CONFIG_KEY_FILE_IGNORED: {
     cause:
-      'Both `GWYH_KEYS` and `GWYH_KEYS_FILE` are set. The file is not read, so rotating its keys would have no effect. ' +
-      'This fails the start if the file exists.',
+      'Both `GWYH_KEYS` and `GWYH_KEYS_FILE` are set. The file is ignored, so rotating its keys has no effect. ' +
+      'This fails the start if the file has other keys than `GWYH_KEYS`.',
     remedy: 'Set only one of the two variables.',
   },
   GWYH_CONFIG_KEY_FILE_UNREADABLE: {

@@ -80,7 +80,7 @@ function stretch(passphrase: string, cluster: string, log: Log | undefined): Pro
 
 /** Under a container's limit the allocation succeeds, and the kernel then kills the process without a word. */
 function warnOfLowMemory(log: Log): void {
-  // This may be a soft limit, which kills nothing. Without a limit, it is 0, undefined or huge. Other runtimes may lack the function.
+  // This may be a soft limit, which kills nothing. Without a limit, it is 0, undefined or huge.
   const limit = process.constrainedMemory() || Infinity;
   if (limit === Infinity || process.memoryUsage.rss() + sodium.crypto_pwhash_MEMLIMIT_MODERATE <= limit) return;
   const message =

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { MAX_KEYS } from '../../engine/index.js';
@@ -25,9 +25,10 @@ export function resolveKeys(option: unknown, environment: Environment, logger: L
   if (value !== undefined) return parseKeys(value, logger);
   const { GWYH_KEYS: list, [KEYS_FILE_VARIABLE]: path = '' } = environment;
   if (list?.trim()) {
-    if (!isUnset(path)) reportIgnoredFile(unquote(path), logger);
     const entries = list.split(',').map(entry => entry.trim());
-    return checkKeys(entries.filter(Boolean), 'GWYH_KEYS', logger);
+    const keys = checkKeys(entries.filter(Boolean), 'GWYH_KEYS', logger);
+    if (!isUnset(path)) reportIgnoredFile(unquote(path), keys, logger);
+    return keys;
   }
   if (isUnset(path)) return undefined;
   return parseKeyFile(unquote(path), readKeyFile(unquote(path)), logger);
@@ -55,11 +56,17 @@ export function parseKeys(value: unknown, logger: Log): string[] {
   return checkKeys(typeof value === 'string' ? splitKeyText(value, 'keys') : value, 'keys', logger);
 }
 
-/** A key that is removed from the file would stay valid. But GWYH_KEYS may stand in for a secret that is not mounted. */
-function reportIgnoredFile(path: string, logger: Log): void {
-  const exists = process.permission?.has('fs.read', path) !== false && existsSync(path);
-  const message = `GWYH_KEYS hides ${KEYS_FILE_VARIABLE}, so the keys in that file are never read. Set only one of them.`;
-  logger[exists ? 'refuse' : 'warn']('GWYH_CONFIG_KEY_FILE_IGNORED', message);
+/** A key that was removed from the file would stay valid. But a start script may have copied the file into GWYH_KEYS. */
+function reportIgnoredFile(path: string, keys: readonly string[], logger: Log): void {
+  let hasOtherKeys = false;
+  try {
+    // Opening a pipe would block.
+    hasOtherKeys = statSync(path).isFile() && parseKeyFile(path, readKeyFile(path), SILENT).join() !== keys.join();
+  } catch {
+    // GWYH_KEYS may stand in for a secret that is not mounted.
+  }
+  const message = `GWYH_KEYS is set, so the keys in ${KEYS_FILE_VARIABLE} are ignored. Set only one of the two.`;
+  logger[hasOtherKeys ? 'refuse' : 'warn']('GWYH_CONFIG_KEY_FILE_IGNORED', message);
 }
 
 function reveal(option: unknown): unknown {

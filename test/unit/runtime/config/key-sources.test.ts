@@ -136,13 +136,19 @@ describe('a key file', () => {
     const GWYH_KEYS_FILE = './missing.keys';
     expect(() => fromVariables({ GWYH_KEYS_FILE })).toThrow(/missing\.keys.*ENOENT/);
     expect(fromVariables({ GWYH_KEYS_FILE, GWYH_KEYS: A })).toEqual([A]);
-    expect(logger.of('warn')).toEqual([expect.stringContaining('GWYH_KEYS hides GWYH_KEYS_FILE')]);
+    expect(logger.of('warn')).toEqual([expect.stringContaining('the keys in GWYH_KEYS_FILE are ignored')]);
   });
 
-  it('fails the start if GWYH_KEYS hides it, unless that is muted', () => {
+  it('may have been copied into GWYH_KEYS by a start script', () => {
+    const GWYH_KEYS_FILE = join(directory, 'copied');
+    writeFileSync(GWYH_KEYS_FILE, `${A}\n${B}\n`);
+    expect(fromVariables({ GWYH_KEYS_FILE, GWYH_KEYS: `${A},${B}` })).toEqual([A, B]);
+  });
+
+  it('fails the start if GWYH_KEYS hides other keys in it, unless that is muted', () => {
     const environment = { GWYH_KEYS: A, GWYH_KEYS_FILE: join(directory, 'rotated') };
     writeFileSync(environment.GWYH_KEYS_FILE, B);
-    expect(() => resolveSettings({}, environment)).toThrow(/Set only one of them.*GWYH_CONFIG_KEY_FILE_IGNORED/);
+    expect(() => resolveSettings({}, environment)).toThrow(/Set only one of the two.*GWYH_CONFIG_KEY_FILE_IGNORED/);
     expect(resolveSettings({ mutedWarnings: ['GWYH_CONFIG_KEY_FILE_IGNORED'] }, environment).keys.reveal()).toEqual([
       A,
     ]);
