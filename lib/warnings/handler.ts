@@ -16,12 +16,12 @@ export const HANDLER_WARNINGS: Entries<'HANDLER'> = {
   GWYH_HANDLER_IN_TWO_APPLICATIONS: {
     cause:
       'One process has created two applications with the same handlers. Both join the cluster, so events run ' +
-      'twice, and requests can bypass the global guards of `main.ts`. Outside tests, this fails the start if they ' +
-      'are of different kinds, such as an HTTP application and a microservice or a context, have all their handlers ' +
-      'in common, and one of those is in no queue group.',
+      'twice, and requests can bypass the global guards of `main.ts`. This fails the start if one root module ' +
+      'is started in two ways, for example as an HTTP application and as a context. In tests, or if every handler ' +
+      'is in a queue group, it is only a warning.',
     remedy:
       'Create only one application: an HTTP application runs the handlers too. If the first only reads the ' +
-      'configuration, close it, or create it from a module without `GwyhModule`. In tests, use `createTestCluster()`.',
+      'configuration, await its `close()`, or create it from a module without `GwyhModule`. In tests, use `createTestCluster()`.',
   },
   GWYH_HANDLER_PATTERN_UNSUPPORTED: {
     cause:

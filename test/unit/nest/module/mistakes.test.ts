@@ -120,10 +120,12 @@ describe.each([
   });
 
   describe('a second application of the process', () => {
-    async function start(options = {}, controller = Paid, create = context) {
+    class AppModule {}
+
+    async function start(options = {}, controller = Paid, create = context, module = AppModule) {
       const logger = new MemoryLogger();
       const imports = [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], logger, ...options })];
-      const app = await create(moduleOf({ imports, controllers: [controller].flat() }));
+      const app = await create({ module, imports, controllers: [controller].flat() });
       onTestFinished(() => app.close());
       return { app, warnings: logger.of('warn') };
     }
@@ -135,7 +137,7 @@ describe.each([
       await start();
       const { warnings } = await start({}, Paid, create);
       expect(warnings).toEqual([expect.stringContaining('of this process already runs Handler.handle()')]);
-      expect(warnings[0]).toContain('also serves requests, without the guards');
+      expect(warnings[0]).toContain('a request can bypass the guards');
     });
 
     it.each([
@@ -163,6 +165,17 @@ describe.each([
       ])('fails the start if %s', async (_reason, controller, first, second) => {
         await start({ requests: true }, controller, first);
         await expect(start({ requests: true }, controller, second)).rejects.toThrow(REFUSAL);
+      });
+
+      it('only warns if two different root modules share their only controller', async () => {
+        await start({}, Paid, context, class WorkerModule {});
+        expect((await start({}, Paid, http)).warnings).toEqual([expect.stringContaining('IN_TWO_APPLICATIONS')]);
+      });
+
+      it('starts while the first is closing', async () => {
+        const closing = (await start()).app.close();
+        expect((await start({}, Paid, http)).warnings).toEqual([]);
+        await closing;
       });
 
       it.each([
