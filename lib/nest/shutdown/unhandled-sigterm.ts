@@ -112,6 +112,8 @@ function takeOwners(): StopSteps[] {
 }
 
 async function raiseAgain(): Promise<void> {
+  // A callback of signal-exit may keep the process alive. Its emits must then fail, and not wait for the end.
+  state = 'leftToOthers';
   process.kill(process.pid, 'SIGTERM');
   // The first process of a container ignores a signal for which it has no listener.
   if (process.pid === 1 && !hasOtherSigtermListener()) process.exit(SIGTERM_EXIT_CODE);

@@ -108,6 +108,12 @@ describe('SIGTERM beside signal-exit', () => {
     expect(await output).toBe('version 4 saw SIGTERM\nversion 3 saw SIGTERM\n');
   });
 
+  it('fails the emit of a callback that keeps the process alive, instead of leaving it pending', async () => {
+    const { child, output } = await signalBusyApp({ emitsOnExit: true });
+    child.send('finish');
+    expect(await output).toBe('GwyhClosedError');
+  });
+
   it("is left to the application's listener", async () => {
     const { child, seen, ask } = await signalBusyApp({ signalExits: [4], hasListener: 'always' });
     child.send('finish');
