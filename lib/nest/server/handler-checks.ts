@@ -93,8 +93,8 @@ export class HandlerChecks {
       yield [
         'GWYH_HANDLER_PATTERN_UNSUPPORTED',
         'Gwyh does not know the wildcards of Redis, RabbitMQ and MQTT, so these patterns are matched literally: ' +
-          `${listPatterns([...new Set(unmatched.map(({ pattern }) => pattern))])}. A wildcard is a whole token between ` +
-          'dots, "*" for one token or a final ">" for several: emit "cache.user", and handle "cache.*" or "cache.>".',
+          `${listPatterns([...new Set(unmatched.map(({ pattern }) => pattern))])}. Separate the parts of a name ` +
+          'with dots. Then "*" matches one part, and a final ">" several: "cache.*" and "cache.>" both match "cache.user".',
       ];
     }
     if (this.incompletePatterns.size > 0) {
