@@ -1,4 +1,4 @@
-import { detach, isLong } from './detach.js';
+import { detach, MAX_IN_PLACE } from './detach.js';
 
 /** Roughly what V8 takes for a reference or a number, and for the header of an object or a string. */
 export const SLOT_BYTES = 8;
@@ -24,7 +24,7 @@ export function estimateBytes(value: unknown, limit: number): number {
     bytes += SLOT_BYTES;
     if (typeof part === 'string') {
       // The count holds only for a string that keeps no other alive.
-      if (!isLong(part)) detach(part);
+      if (part.length <= MAX_IN_PLACE) detach(part);
       const isWide = part.length <= limit && BEYOND_LATIN1.test(part);
       bytes += HEADER_BYTES + (isWide ? 2 : 1) * part.length;
     } else if (typeof part === 'object' && part !== null && !objects.has(part)) {

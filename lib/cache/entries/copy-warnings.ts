@@ -2,6 +2,7 @@ import { type Log, LogThrottle, ownValue } from '../../shared/index.js';
 import { describeDifference, findDifference, isObject } from '../base/difference.js';
 import { quoteKey } from '../base/invalidation.js';
 import { MAX_PREFIXES, prefixOf } from '../base/key-prefix.js';
+import { classNameOf } from '../values/classes.js';
 
 /** How much of a value is examined, so that a large one costs little more than a small one. */
 const MAX_PARTS = 64;
@@ -82,12 +83,6 @@ function findLostClass(value: unknown, copyOfValue: unknown): string | undefined
     }
   }
   return undefined;
-}
-
-/** Returns undefined for a plain object. */
-function classNameOf(object: object): string | undefined {
-  const name: unknown = Object.getPrototypeOf(object)?.constructor?.name;
-  return typeof name === 'string' && name !== 'Object' ? name : undefined;
 }
 
 /** Returns properties by name, and elements by position. Runs no getter of a property. */

@@ -42,6 +42,12 @@ export function typeOf(prototype: object): Function | undefined {
   return typeof type === 'function' ? type : undefined;
 }
 
+/** Returns undefined for a plain object. */
+export function classNameOf(object: object): string | undefined {
+  const name: unknown = Object.getPrototypeOf(object)?.constructor?.name;
+  return typeof name === 'string' && name !== 'Object' ? name : undefined;
+}
+
 export function sourceOf(code: unknown): string {
   return typeof code === 'function' ? Function.prototype.toString.call(code) : '';
 }

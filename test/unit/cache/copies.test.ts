@@ -47,6 +47,7 @@ const KINDS = [
   [() => ({}), addField],
   [() => ({}), (object, value, name) => define(object, name, value, false)],
   [() => Object.create(null), addField],
+  [() => Object.fromEntries(Array.from({ length: 130 }, (_, i) => [`word${i}`, 'text'])), addField],
   [() => new Entity(), addField],
   [() => new Guarded(), addField],
   [() => [], addElement],

@@ -24,6 +24,7 @@ it.each([
 
 it.each([
   ['is large and read often', 1, () => tableOf(5_000), 0],
+  ['is a dictionary of texts', 1, () => Object.fromEntries(times(3_000, id => [`label.${id}`, 'text'])), 0],
   ['is large and read rarely', 0, () => tableOf(5_000), 100],
   ['is large and frozen', 0, () => tableOf(5_000, Object.freeze), 0],
   ['is small', 0, () => tableOf(1_000), 0],
