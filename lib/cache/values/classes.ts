@@ -14,15 +14,16 @@ const MINIFIED_MEMBER = /^class\b[^]*?[^\w$.][\w$]{1,2}\(this,([\w$]{1,2})[,)][^
 /** Source that relies on a WeakMap's entry for the instance. A memo, as in bson's `ObjectId`, checks for the entry first. */
 const READS_WEAK_MAP = /return [\w$.]+\.get\(this\)\s*[;}\n]|\.get\(this\)(?!;?\s*(?:if\b|\?\?|\|\|))/;
 
-/** The entry may also be read through a helper, or with a default. Then only its creation shows. */
+/** The entry may also be read through a helper, or with a default. The class then fills it, and passes `this` once more. */
 const FILLS_WEAK_MAP = /(?<![\w$.])(?!Reflect\b|lodash\b|_\.)[\w$]+\.(?:set\(this,|add\(this\))/;
+const PASSES_THIS_TWICE = /\(this[,)][^]*\(this[,)]/;
 const MEMO = /\.get\(this\);?\s*if\b|\.has\(this\)/;
 
 const constants = new WeakMap<object, Set<unknown>>();
 
 /** Whether the source of a class shows that its instances have state beyond their properties, which a copy would lack. */
 export function hasPrivateState(source: string): boolean {
-  const isFilled = FILLS_WEAK_MAP.test(source) && !MEMO.test(source);
+  const isFilled = FILLS_WEAK_MAP.test(source) && PASSES_THIS_TWICE.test(source) && !MEMO.test(source);
   return isFilled || [PRIVATE_MEMBER, MINIFIED_MEMBER, READS_WEAK_MAP].some(pattern => pattern.test(source));
 }
 

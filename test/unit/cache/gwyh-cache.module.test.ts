@@ -125,3 +125,10 @@ it('an application that is not initialized stores nothing, since it gets no inva
   onTestFinished(() => app.close());
   expect([await app.get(Prices).find(), await app.get(Prices).find()]).toEqual([1, 2]);
 });
+
+it('a unit test without the modules can list a mock of GwyhCache under its providers', async () => {
+  const mock = { wrap: (_key, load) => load() };
+  const providers = [Prices, { provide: GwyhCache, useValue: mock }];
+  const prices = (await Test.createTestingModule({ providers }).compile()).get(Prices);
+  expect([await prices.find(), await prices.find()]).toEqual([1, 2]);
+});
