@@ -65,19 +65,8 @@ const SESSION_DROPS: Record<SessionDrop, DropReason> = {
   forged: 'forged',
 };
 
-/** Lets the host add what happens outside the engine, such as direct events, to the same counters. */
-export interface HostCounters {
-  drop(reason: DropReason, count?: number): void;
-  countSent(): void;
-  countUnheard(count: number): void;
-  countUndelivered(count: number): void;
-  countDelivered(count: number): void;
-  countTooLate(count: number): void;
-  countLeftBehind(): void;
-}
-
-/** What an engine has done since it started. Plain numbers, never reset. */
-export class Counters implements HostCounters {
+/** What a node has done since it started. Plain numbers, never reset. The host adds its direct events. */
+export class Counters {
   datagramsReceived = 0;
   datagramsSent = 0;
   bytesReceived = 0;
@@ -122,30 +111,6 @@ export class Counters implements HostCounters {
 
   drop(reason: DropReason, count = 1): void {
     this.drops[reason] += count;
-  }
-
-  countSent(): void {
-    this.broadcastsSent++;
-  }
-
-  countUnheard(count: number): void {
-    this.broadcastsUnheard += count;
-  }
-
-  countUndelivered(count: number): void {
-    this.broadcastsUndelivered += count;
-  }
-
-  countDelivered(count: number): void {
-    this.broadcastsDelivered += count;
-  }
-
-  countTooLate(count: number): void {
-    this.eventsTooLate += count;
-  }
-
-  countLeftBehind(): void {
-    this.listenersLeftBehind++;
   }
 
   /** A data datagram that its session refused. */

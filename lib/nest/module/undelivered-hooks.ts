@@ -52,7 +52,7 @@ export class UndeliveredHooks {
   async settleEvents(): Promise<void> {
     this.methods = ON_UNDELIVERED.find(this.modules, this.logger);
     if (this.methods.length === 0) return;
-    await transportInternalsOf(this.node).settleEvents();
+    await transportInternalsOf(this.node).shutdown.settleEvents();
     await this.finish();
   }
 

@@ -107,7 +107,7 @@ async function stopAll(): Promise<void> {
 function takeOwners(): StopSteps[] {
   const taken = [...owners];
   owners.clear();
-  for (const { node } of taken) transportInternalsOf(node).hideLeave();
+  for (const { node } of taken) transportInternalsOf(node).shutdown.hideLeave();
   return taken;
 }
 

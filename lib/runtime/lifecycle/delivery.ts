@@ -126,7 +126,7 @@ export class Delivery implements MemberListener {
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
     const direct = this.sender.countAwaited(now) + this.sender.farewell.unackedKeepers;
-    const gossiped = queue.length + engine.unconfirmedMessages;
+    const gossiped = queue.length + engine.ownMessages.unconfirmed;
     const forGroups = this.pending + this.groupSender.events.deadLetters.size;
     const outcomes = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
     const lacksProfiles = this.groups.fetchMissingGroups(now);

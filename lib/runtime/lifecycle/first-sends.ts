@@ -185,7 +185,7 @@ export class FirstSends implements JoinWait {
     const { engine, messaging } = this.node;
     const { groups, groupSender, services, emitter } = messaging.events;
     arrival.handOver ??= { sequence: engine.lastSequence, deadline: now + JOIN_MS };
-    const isUnconfirmed = engine.unconfirmedMessages > 0 && engine.settledSequence < arrival.handOver.sequence;
+    const isUnconfirmed = engine.ownMessages.unconfirmed > 0 && engine.ownMessages.settled < arrival.handOver.sequence;
     if (isUnconfirmed) engine.requestConfirmations(now);
     const lacksReceivers = groups.fetchMissingGroups(now) || services.hasEventsToReview;
     const { reachability } = messaging;

@@ -20,10 +20,10 @@ export function holdsUnsentAtExit(
   if (forListeners + forGroups > 0) return true;
   // The queues below also hold the protocol's own messages.
   const unicast = sender.log.unconfirmed + delivery.pending;
-  if (unicast + engine.unconfirmedMessages === 0) return false;
+  if (unicast + engine.ownMessages.unconfirmed === 0) return false;
   if (!engine.hasHadLink || !engine.hasLink) return true;
   if (unicast > 0 && awaitsSession(engine)) return true;
-  return engine.nextTransmit() !== undefined || engine.waitingBytes + socket.queuedBytes > 0;
+  return engine.nextTransmit() !== undefined || engine.peers.waitingBytes + socket.queuedBytes > 0;
 }
 
 /** Whether a message for one member waits for the handshake with it. */

@@ -12,7 +12,7 @@ it('repeats a segment once, however often a slow link asks for it before it has 
     for (let sent = 1; sent <= 6; sent++) {
       expect(origin.broadcast(new Uint8Array(100_000))).toBe('accepted');
       const hasArrived = () => {
-        fullest = Math.max(fullest, origin.engine.waitingBytes);
+        fullest = Math.max(fullest, origin.engine.peers.waitingBytes);
         return other.arrivals.length === sent;
       };
       expect(cluster.network.advanceUntil(hasArrived, 60_000)).toBe(true);

@@ -24,7 +24,7 @@ describe.each(['announceEnd', 'endGracePeriod'])('an instance that lives on afte
     for (const id of numbers(8)) {
       const data = key ? new GwyhRecordBuilder(id).setKey(key).build() : id;
       (client ? shop.app.get(client) : shop.client).emit('receipt', data);
-      if (id === 1) void internalsOf(shop.node)[step]();
+      if (id === 1) void internalsOf(shop.node).shutdown[step]();
       await cluster.pass(1_000);
     }
     await cluster.pass(5_000);

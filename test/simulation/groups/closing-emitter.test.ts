@@ -40,7 +40,7 @@ async function addPlainReplica(_emitter, cluster) {
 
 describe.each([
   ['a node', emitter => emitter.stop()],
-  ['an application', emitter => internalsOf(emitter.node).settleEvents().then(emitter.stop)],
+  ['an application', emitter => internalsOf(emitter.node).shutdown.settleEvents().then(emitter.stop)],
 ])('%s that closes while the profile of a new group is on its way', (_, close) => {
   it('delivers its last events to the group, without a warning', async () => {
     const { cluster, emitter, ran } = await startGroup();
@@ -91,7 +91,7 @@ describe.each([
 
 it('waits for a profile that is announced between the two steps of an application’s shutdown', async () => {
   const { cluster, emitter, source, ran } = await startGroup({
-    before: ({ emit, node }) => emit('other').then(() => internalsOf(node).settleEvents()),
+    before: ({ emit, node }) => emit('other').then(() => internalsOf(node).shutdown.settleEvents()),
   });
   cluster.isolate(source.node);
   void emitter.emit('job', 1);
@@ -140,7 +140,7 @@ async function stopWholeCluster({ seed, latencyMs, spreadMs }) {
   await cluster.pass(1_000, 100);
   const stop = async (server, i) => {
     await cluster.sleep((((i * 7 + seed * 3) % 10) / 10) * spreadMs);
-    if (seed % 2 === 1) await internalsOf(server.node).settleEvents();
+    if (seed % 2 === 1) await internalsOf(server.node).shutdown.settleEvents();
     await server.stop();
   };
   const races = servers.map(({ node }) => recordLeavesOfAwaitedMembers(node));

@@ -15,6 +15,8 @@ describe('a seed through which 120 nodes join at once', () => {
     }
     expect(most).toBeLessThanOrEqual(LINKS_PER_FEED * SUBSCRIPTIONS);
     expect(cluster.isJoined).toBe(true);
-    expect(Math.min(...cluster.nodes.map(node => node.engine.feedCount))).toBeGreaterThanOrEqual(SUBSCRIPTIONS - 1);
+    expect(Math.min(...cluster.nodes.map(node => node.engine.peers.feedCount))).toBeGreaterThanOrEqual(
+      SUBSCRIPTIONS - 1,
+    );
   });
 });

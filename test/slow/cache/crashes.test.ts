@@ -245,7 +245,7 @@ it.each([1_000, 2_300, 3_600, 4_900])(
 );
 
 async function killWhileEnding({ writer, pass }, writes) {
-  transportInternalsOf(writer.node).announceEnd();
+  transportInternalsOf(writer.node).shutdown.announceEnd();
   await pass(1_000);
   if (writes) void writer.cache.invalidate('x');
   await pass(1_000);

@@ -126,7 +126,7 @@ describe('a sender among 300 instances', () => {
     sender.meter = () => steps;
     const restore = countIterations();
     await rekey(peer).finally(restore);
-    expect([peer.current === session, engine.peerCount]).toEqual([false, 299]);
+    expect([peer.current === session, engine.peers.size]).toEqual([false, 299]);
     expect(sender.cost).toBeLessThan(299);
   });
 });

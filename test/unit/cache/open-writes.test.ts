@@ -109,7 +109,7 @@ describe('an instance that has announced its end', () => {
   it('leaves no stale entry if it is killed during a write method', async () => {
     const { cluster, writer, jobs, fill, held } = await start();
     void jobs.reprice(NEVER);
-    transportInternalsOf(writer.node).announceEnd();
+    transportInternalsOf(writer.node).shutdown.announceEnd();
     await cluster.pass(2_000);
     await fill();
     writer.crash();
@@ -140,7 +140,7 @@ describe('an instance that has announced its end', () => {
   it('clears the cache at once during a method with tagsOf, because a kill may follow', async () => {
     const { cluster, writer, jobs, held } = await start();
     void jobs.import(NEVER);
-    transportInternalsOf(writer.node).announceEnd();
+    transportInternalsOf(writer.node).shutdown.announceEnd();
     await cluster.pass(200);
     expect(held()).toEqual([]);
   });

@@ -479,7 +479,7 @@ describe('a member', () => {
     const dialled = [];
     cluster.network.onDatagram = (_from, to) => dialled.push(to.address);
     cluster.advance(1_100);
-    expect([dialled.includes(first.endpoint.address), second.engine.peerCount]).toEqual([true, 0]);
+    expect([dialled.includes(first.endpoint.address), second.engine.peers.size]).toEqual([true, 0]);
   });
 
   it('that another node suspects is pinged at once', () => {

@@ -33,7 +33,7 @@ export class Handshakes {
   private keyring: Keyring;
   private readonly sessions: SessionTable;
   private readonly outbox = new HandshakeOutbox();
-  private readonly initiator: Initiator;
+  readonly initiator: Initiator;
   private readonly responder: Responder;
   private readonly body = new Uint8Array(MAX_HANDSHAKE_DATAGRAM - ENVELOPE_OVERHEAD);
   private undecryptableEventAt = -Infinity;
@@ -53,28 +53,9 @@ export class Handshakes {
     return this.initiator.dial(now, to, expectedId, roundTripMs);
   }
 
-  get pendingDials(): number {
-    return this.initiator.size;
-  }
-
-  /** Ends the pending dial to this node, if there is one, without an event. */
-  cancel(to: Endpoint, id: NodeId): void {
-    this.initiator.cancel(to, id);
-  }
-
-  /** Sends a Hello at once, to find out who is at an address. Connects to any accepted node but the `occupant`. */
-  hail(now: number, to: Endpoint, occupant: NodeId | undefined): void {
-    this.initiator.hail(now, to, occupant);
-  }
-
   /** The latest nodes whose Hello was answered after `since`. */
   initiatorsSince(since: number): NodeId[] {
     return [...this.responder.answeredAt].filter(([, at]) => at > since).map(([id]) => id);
-  }
-
-  /** Whether node `id` has answered a pending handshake after `since`. */
-  isAnsweredSince(to: Endpoint, since: number, id: NodeId): boolean {
-    return this.initiator.isAnsweredSince(to, since, id);
   }
 
   /**

@@ -97,12 +97,16 @@ export class Initiator {
     return 'started';
   }
 
+  /** Ends the pending dial to this node, if there is one, without an event. */
   cancel(to: Endpoint, id: NodeId): void {
     const pending = this.byAddress.get(formatEndpoint(to));
     if (pending?.expectedId === id) this.forget(pending);
   }
 
-  /** The caller sets the pace, so neither the backoff nor the redial limit applies. */
+  /**
+   * Sends a Hello at once, to find out who is at an address. Connects to any accepted node but the `occupant`.
+   * The caller sets the pace, so neither the backoff nor the redial limit applies.
+   */
   hail(now: number, to: Endpoint, occupant: NodeId | undefined): void {
     const former = this.byAddress.get(formatEndpoint(to));
     if (former?.step === 'hello_sent') this.transmitHello(former);

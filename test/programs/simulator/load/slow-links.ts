@@ -192,7 +192,7 @@ class SlowLinks {
 
   private sample(): void {
     for (const { engine } of this.cluster.nodes) {
-      this.mostWaitingBytes = Math.max(this.mostWaitingBytes, engine.waitingBytes);
+      this.mostWaitingBytes = Math.max(this.mostWaitingBytes, engine.peers.waitingBytes);
       this.mostCachedBytes = Math.max(this.mostCachedBytes, engine.metrics().cachedBytes!);
     }
   }

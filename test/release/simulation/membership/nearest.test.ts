@@ -41,7 +41,7 @@ describe('120 nodes in eight regions that are zones', () => {
 
   it('have far feeds as well', () => {
     for (const node of cluster.nodes) {
-      expect(node.engine.feedCount).toBe(SUBSCRIPTIONS);
+      expect(node.engine.peers.feedCount).toBe(SUBSCRIPTIONS);
       expect(world.feedsOf(node).far).toBeGreaterThanOrEqual(1);
     }
   });
@@ -136,7 +136,7 @@ describe('a node that is near all others, which are far from each other', () => 
       most = Math.max(most, mostLinks(cluster.nodes));
     }
     console.log(`${engine.links.length} links of the one, ${most} at most of all`);
-    expect(engine.subscriberCount).toBeGreaterThanOrEqual(subscriberLimit(SUBSCRIPTIONS) - RING_PLACES);
+    expect(engine.peers.subscriberCount).toBeGreaterThanOrEqual(subscriberLimit(SUBSCRIPTIONS) - RING_PLACES);
     expect(most).toBeLessThanOrEqual(LINKS_PER_FEED * SUBSCRIPTIONS);
   });
 
@@ -148,7 +148,7 @@ describe('a node that is near all others, which are far from each other', () => 
 
   it('leaves all others with as many feeds as they want', () => {
     for (const node of cluster.nodes) {
-      const feeds = node.engine.feedCount;
+      const feeds = node.engine.peers.feedCount;
       // Who is being refused at this moment has one less, for as long as the next one takes.
       expect(feeds).toBeGreaterThanOrEqual(SUBSCRIPTIONS - 1);
       expect(feeds).toBeLessThanOrEqual(feedLimit(SUBSCRIPTIONS));
@@ -187,6 +187,6 @@ describe('a far feed that delivers every segment last', () => {
     expect(choosers().length).toBeGreaterThan(0);
     send(350);
     expect(choosers()).toEqual([]);
-    for (const node of cluster.nodes) expect(node.engine.feedCount).toBe(SUBSCRIPTIONS);
+    for (const node of cluster.nodes) expect(node.engine.peers.feedCount).toBe(SUBSCRIPTIONS);
   });
 });

@@ -52,7 +52,7 @@ function localShare(cluster: VirtualCluster): number {
     const zones = node.engine.links
       .filter(link => link.roles.isFeedActive && !link.roles.isRingFeed)
       .map(link => zoneOf.get(link.id)!);
-    expect(node.engine.feedCount).toBe(SUBSCRIPTIONS);
+    expect(node.engine.peers.feedCount).toBe(SUBSCRIPTIONS);
     chosen += zones.length;
     local += zones.filter(zone => zone === node.options.zone).length;
   }
@@ -69,8 +69,8 @@ describe.each(STRATEGIES)('200 nodes with the strategy %s', strategy => {
 
   it('have all the feeds they want and at least one subscriber each', () => {
     for (const node of cluster.nodes) {
-      expect(node.engine.feedCount).toBe(SUBSCRIPTIONS);
-      expect(node.engine.subscriberCount).toBeGreaterThanOrEqual(1);
+      expect(node.engine.peers.feedCount).toBe(SUBSCRIPTIONS);
+      expect(node.engine.peers.subscriberCount).toBeGreaterThanOrEqual(1);
     }
   });
 

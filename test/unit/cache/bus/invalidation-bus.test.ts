@@ -111,7 +111,7 @@ describe('a cache', () => {
     ['nothing is amiss', true, {}, () => undefined],
     ['it is disabled', false, { enabled: false }, () => undefined],
     ['it is closed', false, {}, own => own.close()],
-    ['its node is ending', false, {}, () => transportInternalsOf(node).announceEnd()],
+    ['its node is ending', false, {}, () => transportInternalsOf(node).shutdown.announceEnd()],
     ['its node is alone', true, {}, crash],
     ['it must not be alone, and is not', true, { bypassWhenIsolated: true }, () => undefined],
   ])('stores values if %s: %s', async (_, isStored, options, act) => {
@@ -164,7 +164,7 @@ describe('a cache', () => {
     [
       'has written before announcing its end',
       false,
-      () => receive(ALL).then(() => (transportInternalsOf(other.node).announceEnd(), clock.run(1_000))),
+      () => receive(ALL).then(() => (transportInternalsOf(other.node).shutdown.announceEnd(), clock.run(1_000))),
     ],
   ])('expires after the crash of another service that %s: %s', async (_, expires, act) => {
     await act();

@@ -105,7 +105,7 @@ it.each([
 
 it('a bypassed store serves and stores nothing, but still invalidates', async () => {
   await fill();
-  transportInternalsOf(node).announceEnd();
+  transportInternalsOf(node).shutdown.announceEnd();
   expect([await entries.has('k'), await fill('b'), bus.totals.keyv.uncached]).toEqual([false, false, { bypass: 1 }]);
   expect(bus.totals.keyv.invalidationsSent).toBe(2);
 });

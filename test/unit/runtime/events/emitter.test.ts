@@ -61,9 +61,8 @@ it('an event whose pattern the serializer hides goes to every listener, and to n
 
 it('a direct event counts as sent, or as refused', () => {
   const { lab } = start({ maxSendQueueBytes: 100_000 }, 1);
-  const countSent = vi.spyOn(lab.counters, 'countSent');
   expect(() => times(9, () => lab.emit('other', 90_000))).toThrow(GwyhQueueFullError);
-  expect([countSent.mock.calls.length, lab.queue.refused]).toEqual([4, 1]);
+  expect([lab.counters.broadcastsSent, lab.queue.refused]).toEqual([4, 1]);
 });
 
 describe('with deliverToSelf', () => {

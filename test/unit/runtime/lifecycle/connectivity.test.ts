@@ -67,7 +67,7 @@ describe('a node that is cut off', () => {
 
   it.each([
     ['tools', TOOL, () => {}],
-    ['members that have announced their end', {}, other => other.node[INTERNALS].announceEnd()],
+    ['members that have announced their end', {}, other => other.node[INTERNALS].shutdown.announceEnd()],
   ])('from %s is not partitioned', async (_, options, prepare) => {
     await start({}, [options, options]);
     others.forEach(prepare);

@@ -12,8 +12,8 @@ it.each([
   await cluster.converge();
   const seen = [];
   for (const event of ['left', 'down']) survivor.on(event, () => seen.push(event));
-  if (isHidden) transportInternalsOf(stopping).hideLeave();
-  transportInternalsOf(stopping).announceEnd();
+  if (isHidden) transportInternalsOf(stopping).shutdown.hideLeave();
+  transportInternalsOf(stopping).shutdown.announceEnd();
   await cluster.network.run(1_000);
   await cluster.outcome(stopping.close());
   await cluster.network.run(20_000);

@@ -95,7 +95,7 @@ async function watch(count = 2) {
 describe('a departure', () => {
   it('after the announcement of the end counts as a leave', async () => {
     const { other, seen, connectivity } = await watch();
-    other[INTERNALS].announceEnd();
+    other[INTERNALS].shutdown.announceEnd();
     await pass(1_000);
     expect([other[INTERNALS].isEnding, connectivity.isEnding(other.id)]).toEqual([true, true]);
     cluster.instances[1].crash();

@@ -228,7 +228,7 @@ describe('a process that exits', () => {
     other.channel('gwyh.cache').onBroadcast(() => {});
     await pass(1_000);
     expect(exit()).toEqual(problems);
-    node[INTERNALS].announceEnd();
+    node[INTERNALS].shutdown.announceEnd();
     expect(exit()).toEqual([]);
   });
 });

@@ -130,8 +130,8 @@ it('a node tells of its end once, and only while it runs', async () => {
   for (const each of [unstarted, node, other]) {
     const internals = transportInternalsOf(each);
     internals.onEnd(() => ends.push(each.id));
-    internals.announceEnd();
-    await cluster.outcome(Promise.all([internals.endGracePeriod(), internals.settleEvents()]));
+    internals.shutdown.announceEnd();
+    await cluster.outcome(Promise.all([internals.shutdown.endGracePeriod(), internals.shutdown.settleEvents()]));
   }
   expect(ends).toEqual([node.id]);
   expect([unstarted, node, other].map(each => transportInternalsOf(each).isEnding)).toEqual([false, true, false]);
@@ -218,7 +218,7 @@ it('an application gets no dead letter once its shutdown hooks have begun', asyn
 describe('the events that wait for a service while their emitter expects a kill', () => {
   it('are logged when their number grows, at most once in closeTimeoutMs', async () => {
     const { lab, emit, internals } = await startWaiting([60_000]);
-    internals.announceEnd();
+    internals.shutdown.announceEnd();
     const counts = [];
     for (const ms of [300, 300, 300, 1_000]) {
       await lab.pass(ms);
@@ -230,7 +230,7 @@ describe('the events that wait for a service while their emitter expects a kill'
 
   it('are not logged while the emitter waits for them anyway', async () => {
     const { lab, internals } = await startWaiting([60_000]);
-    internals.announceEnd();
+    internals.shutdown.announceEnd();
     await lab.close(lab.shop);
     expect(lab.shop.warnings).toEqual([expect.not.stringContaining('Still closing')]);
   });
@@ -239,7 +239,7 @@ describe('the events that wait for a service while their emitter expects a kill'
     const { lab, emit, internals } = await startWaiting([60_000]);
     emit(60_000, 1, true);
     await lab.pass(1_000);
-    void internals.endGracePeriod();
+    void internals.shutdown.endGracePeriod();
     await lab.pass(350);
     emit(60_000, 2);
     const ids = [];

@@ -33,8 +33,10 @@ beforeEach(() => {
   host = {
     parts: { engine },
     canGossip: () => world.canGossip,
-    gossipForewarning: (_, [last]) => sent.push(`gossiped forewarning ${last}`),
-    gossipWarning: () => sent.push('gossiped warning'),
+    reminders: {
+      addForewarning: (_, [last]) => sent.push(`gossiped forewarning ${last}`),
+      addWarning: () => sent.push('gossiped warning'),
+    },
   };
   signals = new LateSignals(listener, host);
 });
@@ -47,7 +49,7 @@ function arrange({ silentSince = Infinity, isDown, isVisitor, usesNotices, isFor
   Object.assign(listener.member, { silentSince, isDown, isVisitor });
   Object.assign(listener, { usesNotices, isOwedAnything: rest.isOwedAnything ?? true });
   listener.backlog.isForService = isForService;
-  host.isGossipPaused = isGossipPaused;
+  host.reminders.isPaused = isGossipPaused;
   Object.assign(world, rest);
   engine.pressure.congestedAt = rest.congestedAt ?? 0;
   other.path = 'silent';

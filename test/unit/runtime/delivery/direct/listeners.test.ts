@@ -138,13 +138,14 @@ it.each([
 });
 
 it('an expired backlog loses its older half at once, and the loss is logged and counted', () => {
-  const [undelivered, leftBehind] = [vi.spyOn(parts.undelivered, 'add'), vi.spyOn(lab.counters, 'countLeftBehind')];
+  const undelivered = vi.spyOn(parts.undelivered, 'add');
   listener.setPath('silent');
   for (const ms of [15_000, 1, 14_999]) {
     lab.emit();
     lab.pass(ms);
   }
-  expect([undelivered.mock.calls, senderOf().backlog.events, leftBehind.mock.calls.length]).toEqual([[[1], [1]], 1, 1]);
+  expect(undelivered.mock.calls).toEqual([[1], [1]]);
+  expect([senderOf().backlog.events, lab.counters.listenersLeftBehind]).toEqual([1, 1]);
 });
 
 it('a shortage of CPU postpones only a repeated poll', () => {
@@ -194,12 +195,11 @@ it('a closing node counts its unconfirmed events as undelivered', () => {
 });
 
 it('events count as unheard only while there is no link', () => {
-  const unheard = vi.spyOn(lab.counters, 'countUnheard');
   lab.emit();
   for (const each of [listener, bystander]) each.become('down');
   lab.queueEvent();
   lab.emit();
-  expect(unheard.mock.calls).toEqual([[2]]);
+  expect(lab.counters.broadcastsUnheard).toBe(2);
 });
 
 it.each([
