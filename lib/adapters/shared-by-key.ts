@@ -17,11 +17,10 @@ export class SharedByKey<T> {
     if (typeof node?.channel !== 'function') throw new GwyhArgumentError('node', node, 'pass a GwyhNode.');
     if (node.isObserver)
       throw new GwyhOptionsError('observer', true, 'an observer gets no broadcasts. Remove the option.');
-    const byKey = this.byNode.get(identityOf(node)) ?? new Map<string, T>();
-    if (!byKey.has(key)) {
+    const byKey = this.byNode.getOrInsertComputed(identityOf(node), () => new Map());
+    return byKey.getOrInsertComputed(key, () => {
       const digest = createHash('sha256').update(key).digest('base64url').slice(0, 12);
-      this.byNode.set(identityOf(node), byKey.set(key, this.create(node, this.prefix + digest, key)));
-    }
-    return byKey.get(key)!;
+      return this.create(node, this.prefix + digest, key);
+    });
   }
 }

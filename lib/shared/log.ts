@@ -77,8 +77,8 @@ export class Log {
 
   /** Warns once for each subject, such as a class or the prefix of a key. */
   warnOnce(code: WarningCode, message: string, subject = '', level: 'warn' | 'error' = 'warn'): void {
-    if (!this.#once.has(code)) this.#once.set(code, new LogThrottle(performance, Infinity, MAX_SUBJECTS));
-    if (this.#once.get(code)!.admit(subject)) this[level](code, message);
+    const throttle = this.#once.getOrInsertComputed(code, () => new LogThrottle(performance, Infinity, MAX_SUBJECTS));
+    if (throttle.admit(subject)) this[level](code, message);
   }
 
   /** Logs a mistake in the application's setup once, and keeps it for `doctor`. Other members can read the message. */

@@ -42,11 +42,10 @@ export class TriggerBus {
   /** Returns a function that removes the listener. Call it once. */
   subscribe(name: string, isPattern: boolean, listener: Listener): () => void {
     const subscriptions = isPattern ? this.patterns : this.triggers;
-    const subscription = subscriptions.get(name) ?? {
+    const subscription = subscriptions.getOrInsertComputed(name, () => ({
       listeners: new Set(),
       matches: isPattern ? compileGlob(name) : undefined,
-    };
-    subscriptions.set(name, subscription);
+    }));
     subscription.listeners.add(listener);
     this.stopReceiving ??= this.channel.onBroadcast(bytes => this.deliver(bytes));
     return () => {

@@ -31,8 +31,7 @@ export function trackDisconnectHooks(app: INestApplicationContext): void {
 
 /** The hooks that are running for the server's clients. The promises never reject. */
 export function runningDisconnectHooks(server: object): Set<Promise<unknown>> {
-  if (!runningByServer.has(server)) runningByServer.set(server, new Set());
-  return runningByServer.get(server)!;
+  return runningByServer.getOrInsertComputed(server, () => new Set());
 }
 
 function track(server: object | undefined, result: unknown): unknown {

@@ -42,11 +42,8 @@ export class Newcomers {
   }
 
   private serverOf(id: MemberId): Server {
-    let server = this.servers.get(id);
-    if (server === undefined) {
-      if (this.servers.size >= MAX_SERVERS) this.servers.delete(this.servers.keys().next().value!);
-      this.servers.set(id, (server = {}));
-    }
-    return server;
+    const { servers } = this;
+    if (!servers.has(id) && servers.size >= MAX_SERVERS) servers.delete(servers.keys().next().value!);
+    return servers.getOrInsert(id, {});
   }
 }

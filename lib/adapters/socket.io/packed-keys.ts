@@ -10,8 +10,7 @@ export function packKeys(keys: readonly string[]): PackedKeys {
     const dot = key.indexOf('.');
     const length = key[dot + 1] === 'L' ? dot + 2 : dot + 1;
     const prefix = key.slice(0, length);
-    if (!series.has(prefix)) series.set(prefix, { index: series.size, last: 0 });
-    const current = series.get(prefix)!;
+    const current = series.getOrInsert(prefix, { index: series.size, last: 0 });
     const difference = Number(key.slice(length)) - current.last;
     current.last += difference;
     return { index: current.index, difference };

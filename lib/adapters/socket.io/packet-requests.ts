@@ -59,7 +59,7 @@ export class PacketRequests {
   private async drain(id: MemberId, holder: Holder): Promise<void> {
     const { wanted, waiters } = holder;
     while (wanted.size > 0) {
-      const keys = take(wanted, Math.min(this.maxKeys, MAX_KEYS));
+      const keys = wanted.values().take(Math.min(this.maxKeys, MAX_KEYS)).toArray();
       // oxlint-disable-next-line no-await-in-loop -- one request at a time is the flow control
       const packets = await this.request(id, keys);
       if (packets.length === 0) break;
@@ -90,10 +90,4 @@ export class PacketRequests {
     }
     if (this.ready.length > 0) this.node.clock.schedule(this.node.clock.now() + 1, () => this.takeTurn());
   }
-}
-
-function take(keys: Iterable<string>, count: number): string[] {
-  const taken: string[] = [];
-  for (const key of keys) if (taken.push(key) === count) break;
-  return taken;
 }

@@ -21,9 +21,7 @@ export class RoomIndex<Value> {
   }
 
   set(namespace: string | undefined, room: Room | undefined, value: Value): void {
-    const byRoom = this.byNamespace.get(namespace);
-    if (byRoom === undefined) this.byNamespace.set(namespace, new Map([[room, value]]));
-    else byRoom.set(room, value);
+    this.byNamespace.getOrInsertComputed(namespace, () => new Map()).set(room, value);
   }
 
   delete(namespace: string | undefined, room: Room | undefined): void {

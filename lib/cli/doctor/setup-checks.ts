@@ -12,8 +12,7 @@ export function checkSetup(reports: readonly Required<MemberReport>[]): Finding[
   for (const report of reports) {
     for (const { code, message } of report.status.setupWarnings ?? []) {
       const line = `${message} [${code}]`;
-      if (!mistakes.has(line)) mistakes.set(line, { code, members: [] });
-      mistakes.get(line)!.members.push(labelOf(report));
+      mistakes.getOrInsert(line, { code, members: [] }).members.push(labelOf(report));
     }
   }
   return [...mistakes].map(([line, { code, members }]) => {

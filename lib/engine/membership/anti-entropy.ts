@@ -161,9 +161,7 @@ export class AntiEntropy {
   }
 
   private tableOf(peer: Peer): RemoteTable {
-    let table = this.tables.get(peer);
-    if (table === undefined) this.tables.set(peer, (table = { digest: 0, differsSince: Infinity }));
-    return table;
+    return this.tables.getOrInsert(peer, { digest: 0, differsSince: Infinity });
   }
 
   private requestAfter(after: NodeId | undefined, now: number): void {

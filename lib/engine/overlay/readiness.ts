@@ -64,7 +64,6 @@ export class Readiness {
   }
 
   private hasReadyPeer(): boolean {
-    for (const { roles } of this.peers.all()) if (roles.isReady) return true;
-    return false;
+    return this.peers.all().some(({ roles }) => roles.isReady);
   }
 }

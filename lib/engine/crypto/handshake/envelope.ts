@@ -49,10 +49,7 @@ export function openEnvelope(
   if (datagram.length < ENVELOPE_OVERHEAD || body.length !== datagram.length - ENVELOPE_OVERHEAD) return undefined;
   const nonce = datagram.subarray(0, ENVELOPE_NONCE_BYTES);
   const box = datagram.subarray(ENVELOPE_NONCE_BYTES);
-  for (const key of keys) {
-    if (sodium.crypto_secretbox_open_easy(body, box, nonce, key.envelope)) return key;
-  }
-  return undefined;
+  return keys.find(key => sodium.crypto_secretbox_open_easy(body, box, nonce, key.envelope));
 }
 
 /** Seals the inner box of an OkBoss or GoTeam in place. The plaintext starts at `box[16]`. */

@@ -117,12 +117,7 @@ export class Meter {
   /** The timed handlers that have run for this long or longer. */
   countRunningFor(ms: number): number {
     const startedBy = this.clock.now() - ms;
-    let count = 0;
-    for (const { startedAt } of this.runs ?? []) {
-      if (startedAt > startedBy) break;
-      count++;
-    }
-    return count;
+    return [...(this.runs ?? [])].filter(({ startedAt }) => startedAt <= startedBy).length;
   }
 
   /** The sample also stands for the untimed events before it. */
