@@ -61,6 +61,11 @@ export async function visit<Result>(
   }
 }
 
+/** Joins as an observer, runs a command that only asks, and leaves. */
+export function ask<Result>(flags: GlobalFlags, command: (node: GwyhNode) => Promise<Result>): Promise<Result> {
+  return visit(flags, ASKING, node => join(node, flags).then(() => command(node)));
+}
+
 /** Waits until the node is ready and knows the members. */
 export async function join(node: GwyhNode, { timeout }: GlobalFlags): Promise<void> {
   try {

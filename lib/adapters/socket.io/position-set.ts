@@ -1,3 +1,5 @@
+import { countLeading } from '../../runtime/internal.js';
+
 const BLOCK = 32;
 
 /** A sparse bitmap of positions in a log. A search handles a block of 32 positions in one step. */
@@ -91,13 +93,7 @@ export class PositionSet {
 }
 
 export function countBelow(ascending: readonly number[], limit: number): number {
-  let low = 0;
-  for (let high = ascending.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (ascending[middle]! < limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countLeading(ascending, each => each < limit);
 }
 
 /** Positions outgrow 32 bits within days, so this uses no shifts. */

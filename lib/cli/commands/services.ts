@@ -15,7 +15,7 @@ import type { GlobalFlags } from '../arguments.js';
 import { Exit } from '../exit.js';
 import { print, printTable, toJson } from '../output.js';
 import { askMember, type MemberReport, survey, trackLeavers } from '../survey.js';
-import { ASKING, join, visit } from '../visit.js';
+import { ask } from '../visit.js';
 
 interface ServicesFlags extends GlobalFlags {
   /** Milliseconds. */
@@ -26,8 +26,7 @@ interface ServicesFlags extends GlobalFlags {
 const VERBS = { handled: { event: 'handles', request: 'serves' }, sent: { event: 'emits', request: 'sends' } };
 
 export async function services(flags: ServicesFlags): Promise<number> {
-  const members = await visit(flags, ASKING, async node => {
-    await join(node, flags);
+  const members = await ask(flags, async node => {
     const measuring = new Map<MemberReport, Promise<Observation>>();
     const reports = await survey(node, flags.timeout, report => measuring.set(report, measure(node, report, flags)));
     return Promise.all(reports.map(report => measuring.get(report)!));

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type BroadcastMeta, decodeEvent, GWYH_VISITOR, matchesPattern } from '../../index.js';
+import { parseJson } from '../../shared/index.js';
 import { shortId, toJson } from '../output.js';
 import { printStream, type StreamFlags } from '../stream.js';
 import { LASTING, visit } from '../visit.js';
@@ -42,9 +43,5 @@ function matches(filter: unknown, pattern: string | undefined): boolean {
   if (filter === undefined) return true;
   if (pattern === undefined) return false;
   if (typeof filter === 'string') return matchesPattern(filter, pattern);
-  try {
-    return pattern.startsWith('{') && isDeepStrictEqual(filter, JSON.parse(pattern));
-  } catch {
-    return false;
-  }
+  return pattern.startsWith('{') && isDeepStrictEqual(filter, parseJson(pattern));
 }

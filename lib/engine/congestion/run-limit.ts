@@ -1,4 +1,4 @@
-import type { Report } from './path-measurement.js';
+import type { Report } from '../wire/link-frames.js';
 
 /** The limit of `UDP_SEGMENT` on every kernel that has it. */
 const MAX_RUN_DATAGRAMS = 64;

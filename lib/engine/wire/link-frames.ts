@@ -19,15 +19,21 @@ interface HeartbeatReply extends Heartbeat {
   readonly waitedMs: number;
 }
 
-interface ReportFrame {
-  readonly session: number;
+/** What a peer reports of the datagrams that it got. Times are in ms, and in µs on the wire. */
+export interface Report {
+  /** Counter of the datagram that requested the report. */
   readonly counter: number;
+  /** Datagrams of this session that arrived so far, and when that one did, by the peer's clock. */
   readonly received: number;
-  /** In ms; µs on the wire. */
   readonly arrivedAt: number;
+  /** The receive window, in `costOf` units. */
   readonly window: number;
-  /** How long the request may have waited for the reporter, in ms; µs on the wire. */
-  readonly waitedMs: number;
+  /** How much earlier that datagram may have arrived, if the peer was stalled or busy. Default: 0. */
+  readonly waitedMs?: number;
+}
+
+interface ReportFrame extends Required<Report> {
+  readonly session: number;
 }
 
 /** `[1, token, roles, digest]`, or the reply `[2, token, roles, digest, waited?]`. */
