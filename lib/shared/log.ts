@@ -76,9 +76,9 @@ export class Log {
   }
 
   /** Warns once for each subject, such as a class or the prefix of a key. */
-  warnOnce(code: WarningCode, message: string, subject = '', level: 'warn' | 'error' = 'warn'): void {
+  warnOnce(code: WarningCode, message: string, subject = ''): void {
     const throttle = this.#once.getOrInsertComputed(code, () => new LogThrottle(performance, Infinity, MAX_SUBJECTS));
-    if (throttle.admit(subject)) this[level](code, message);
+    if (throttle.admit(subject)) this.warn(code, message);
   }
 
   /** Logs a mistake in the application's setup once, and keeps it for `doctor`. Other members can read the message. */

@@ -163,8 +163,9 @@ export function checkHandshakes(handshakes: Handshakes): void {
   if (responder['limits']['prefixes'].size > MAX_PREFIXES) throw new Error('too many prefixes remembered');
   if (responder['answered']['answered'].size > MAX_ANSWERED_HELLOS) throw new Error('too many Hellos remembered');
   if (responder['recent']['entries'].size > MAX_RECENT_COOKIES) throw new Error('too many cookies remembered');
-  if (Math.max(outbox['transmits'].length, outbox['events'].length) > MAX_OUTBOX) throw new Error('outbox too long');
-  if (outbox.overflowed > 0) throw new Error('handshake output was not taken');
+  const queued = Math.max(outbox.transmits.length, outbox.events.length);
+  if (queued > MAX_OUTBOX) throw new Error('outbox too long');
+  if (queued === MAX_OUTBOX) throw new Error('handshake output was not taken');
   if (handshakes.drops.payload_too_long > 0) throw new Error('our payload does not fit a handshake');
 }
 

@@ -29,8 +29,8 @@ it.each([
 it('warnOnce() logs 50 subjects for each code, each once', () => {
   const { lines, log } = setUp();
   for (let i = 0; i < 120; i++) log.warnOnce('X', String(i >> 1), String(i >> 1));
-  log.warnOnce('Y', 'other', '0', 'error');
-  expect(lines).toEqual([...Array.from({ length: 50 }, (_, i) => `warn ${i} [X]`), 'error other [Y]']);
+  log.warnOnce('Y', 'other', '0');
+  expect(lines).toEqual([...Array.from({ length: 50 }, (_, i) => `warn ${i} [X]`), 'warn other [Y]']);
 });
 
 it('mistakes in the setup are logged once, and the start of 20 of them is kept for all logs of a node', () => {

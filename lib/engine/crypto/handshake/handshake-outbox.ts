@@ -7,18 +7,14 @@ import type { HandshakeEvent, HandshakeTransmit } from './handshake-events.js';
 export const MAX_OUTBOX = 1_024;
 
 export class HandshakeOutbox {
-  /** Items dropped because the outbox was full. */
-  overflowed = 0;
   readonly transmits: HandshakeTransmit[] = [];
   readonly events: HandshakeEvent[] = [];
 
   transmit(transmit: HandshakeTransmit): void {
-    if (this.transmits.length >= MAX_OUTBOX) this.overflowed++;
-    else this.transmits.push(transmit);
+    if (this.transmits.length < MAX_OUTBOX) this.transmits.push(transmit);
   }
 
   emit(event: HandshakeEvent): void {
-    if (this.events.length >= MAX_OUTBOX) this.overflowed++;
-    else this.events.push(event);
+    if (this.events.length < MAX_OUTBOX) this.events.push(event);
   }
 }
