@@ -1,4 +1,3 @@
 /** Entry point `nestjs-gwyh/dashboard`, which does not load Nest. */
-export { startDashboard } from './server.js';
-export type { Dashboard, DashboardOptions } from './server.js';
+export { startDashboard, type Dashboard, type DashboardOptions } from './server.js';
 export type { DashboardActions } from './cluster-monitor.js';

@@ -1,3 +1,2 @@
 /** Entry point `nestjs-gwyh/graphql`. Needs `graphql-subscriptions`. */
-export { GwyhPubSub } from './gwyh-pub-sub.js';
-export type { GwyhPubSubIterator, GwyhPubSubOptions } from './gwyh-pub-sub.js';
+export { GwyhPubSub, type GwyhPubSubIterator, type GwyhPubSubOptions } from './gwyh-pub-sub.js';

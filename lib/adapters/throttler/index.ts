@@ -1,3 +1,2 @@
 /** Entry point `nestjs-gwyh/throttler`. Needs `@nestjs/throttler`. */
-export { GwyhThrottlerStorage } from './gwyh-throttler-storage.js';
-export type { GwyhThrottlerStorageOptions } from './gwyh-throttler-storage.js';
+export { GwyhThrottlerStorage, type GwyhThrottlerStorageOptions } from './gwyh-throttler-storage.js';
