@@ -11,7 +11,7 @@ const ACK_BYTES = 32_768;
 
 /** Puts the bytes from one member in order, drops duplicates, and decides when to acknowledge them. */
 export class ReceiveStream {
-  /** When an ack is due on the direct path. */
+  /** When an ack is due on the direct path. Infinity if none is pending. */
   ackAt = Infinity;
   /** Bytes received since the last ack. */
   private unackedBytes = 0;

@@ -24,7 +24,7 @@ export class UnicastReceiver {
   readonly parser: MessageParser;
   /** When data was last received. */
   receivedAt = -Infinity;
-  private readonly stream: ReceiveStream;
+  readonly stream: ReceiveStream;
   /** The relay that brought the last data, if any. */
   private via: NodeId | undefined;
   /** The relays that have brought data since the last ack. */
@@ -45,11 +45,6 @@ export class UnicastReceiver {
       else events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length });
     });
     this.stream = new ReceiveStream(this.parser);
-  }
-
-  /** When an ack is due on the direct path. Infinity if none is pending. */
-  get ackAt(): number {
-    return this.stream.ackAt;
   }
 
   /** Returns when `sendDueAcks()` must be called: now, or at `ackAt`. @param peer the member, or a relay. */
@@ -82,10 +77,6 @@ export class UnicastReceiver {
     if (this.stream.receive(data) === 'refused') this.context.counters.drop('unicast_window');
   }
 
-  expediteAck(now: number): void {
-    this.stream.expediteAck(now);
-  }
-
   /** @param peer the member, if there is a session. */
   sendDueAcks(peer: Peer | undefined, now: number): void {
     if (this.stream.ackAt <= now) this.ackDirectly(peer, now);
@@ -97,11 +88,6 @@ export class UnicastReceiver {
     const { stream } = this;
     if (stream.ackAt < Infinity && !stream.hasGap)
       writeUnicastAck(writer, this.takeDirectAck(), this.context.ownDelay.seconds);
-  }
-
-  /** Frees the buffers when the member has departed. */
-  release(): void {
-    this.stream.release();
   }
 
   private ackDirectly(peer: Peer | undefined, now: number): void {

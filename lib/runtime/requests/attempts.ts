@@ -9,7 +9,7 @@ import type { Target } from '../routing/load-balancing/router.js';
 const PROBE_MS = 200;
 
 /** The attempts of requests. An attempt's id is also its lane, and an idempotent request can have two attempts. */
-export class RequestAttempts extends Attempts<Call, Pick<RequestParts, 'messenger'> & AttemptsParts> {
+export class RequestAttempts extends Attempts<Call, Pick<RequestParts, 'engine' | 'messenger'> & AttemptsParts> {
   /** Called at intervals while a silent or swamped member has attempts that may be repeated. */
   onSilent: ((id: NodeId, now: number) => void) | undefined;
   private readonly probeTimer = new Timer(now => this.probe(now));
@@ -57,12 +57,12 @@ export class RequestAttempts extends Attempts<Call, Pick<RequestParts, 'messenge
   }
 
   private probe(now: number): void {
-    const { messenger, reachability } = this.parts;
+    const { engine, messenger, reachability } = this.parts;
     const members = new Set<NodeId>();
     for (const { call, member } of this.all()) if (call.mayRepeat) members.add(member.id);
     members.delete(messenger.self.id);
     for (const id of members) {
-      if (reachability.pathOf(id) === 'responsive' && !reachability.isSwamped(id, now)) messenger.probe(id);
+      if (reachability.pathOf(id) === 'responsive' && !engine.pressure.isSwamped(id, now)) messenger.probe(id);
       else this.onSilent?.(id, now);
     }
     if (members.size > 0) this.parts.scheduler.after(this.probeTimer, PROBE_MS);

@@ -204,8 +204,8 @@ export class Router {
 
   private createRoute({ handler: { fullName } }: RouteQuery): Route {
     const known = this.measurements.get(fullName) ?? put(this.measurements, fullName, new WeakMap(), MAX_ROUTES);
-    const { reachability } = this;
-    const balancer = new Balancer(this.self.zone, this.rotation, known, (id, now) => reachability.isSwamped(id, now));
+    const { pressure } = this.engine;
+    const balancer = new Balancer(this.self.zone, this.rotation, known, (id, now) => pressure.isSwamped(id, now));
     this.rotation++;
     return { balancer, version: -1, starting: [] };
   }

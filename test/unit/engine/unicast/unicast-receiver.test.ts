@@ -75,8 +75,8 @@ describe('an ack', () => {
   });
 
   it('is not made due by the handlers if none is pending', () => {
-    receiver.expediteAck(0);
-    expect(receiver.ackAt).toBe(Infinity);
+    receiver.stream.expediteAck(0);
+    expect(receiver.stream.ackAt).toBe(Infinity);
   });
 
   it.each([
@@ -88,7 +88,7 @@ describe('an ack', () => {
     const { writer } = lab.context;
     writer.reset();
     receiver.piggybackAck(writer);
-    expect([writer.take().length > 0, receiver.ackAt]).toEqual([isCarried, numbers[0] === 2 ? 0 : Infinity]);
+    expect([writer.take().length > 0, receiver.stream.ackAt]).toEqual([isCarried, numbers[0] === 2 ? 0 : Infinity]);
   });
 
   it('names what has arrived behind gaps, in at most 32 ranges', () => {
@@ -171,7 +171,7 @@ describe('a new stream', () => {
 it('a receiver holds 4,096 frames behind a gap, until the member departs', () => {
   const results = Array.from({ length: 4_097 }, (_, i) => receiver.receive(member, frame(i + 2), 0));
   expect(results.indexOf('refused')).toBe(4_096);
-  receiver.release();
+  receiver.stream.release();
   expect(ackNow().ranges).toEqual([]);
 });
 

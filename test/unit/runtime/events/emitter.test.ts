@@ -27,13 +27,12 @@ describe('an event without links', () => {
   ])('with %j is logged as %i lost', (state, count) => {
     const { isOnly = false, hasJoined = false, pattern, zones, ...settings } = state;
     const { lab, parts, lost } = start({ deliverToSelf: undefined, ...settings });
-    const noteCause = vi.spyOn(parts.undelivered, 'noteCause');
     if (hasJoined) lab.add({ names: null }).become(isOnly ? 'left' : 'down');
     else if (!isOnly) lab.engine.setSeeds(lab.time, [{ address: '10.0.0.1', port: 6969 }]);
     lab.listen([], CHANNEL);
     lab.emit(pattern, 1, zones);
     expect(lost).toHaveBeenCalledTimes(count);
-    expect([lab.counters.broadcastsUndelivered, noteCause.mock.calls]).toEqual([1, [[isOnly && hasJoined]]]);
+    expect([lab.counters.broadcastsUndelivered, parts.undelivered.haveOthersLeft]).toEqual([1, isOnly && hasJoined]);
   });
 
   it.each([

@@ -75,7 +75,7 @@ describe('messages to this node', () => {
     await setImmediate();
     calls = [];
     messenger.on([Kind.reply, Kind.cancel], ({ id, body }) => calls.push(`${id}:${body.join('')}`));
-    watch(lab.messaging, 'resumeWriters', () => calls.push('resume'));
+    watch(lab.messaging.server.replies, 'resume', () => calls.push('resume'));
   });
 
   it('are copied, and count as queued until the turn ends', async () => {

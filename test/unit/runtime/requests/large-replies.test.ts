@@ -46,7 +46,7 @@ describe('a handler with large replies', () => {
     lab.caller.send('cancel', 3);
     release(lab.open[0]);
     lab.request();
-    lab.messaging.resumeWriters();
+    lab.messaging.server.replies.resume();
     expect(lab.started).toEqual([1, 2, 4]);
   });
 
@@ -56,7 +56,7 @@ describe('a handler with large replies', () => {
     for (let i = 0; i < 2; i++) lab.request();
     lab.blockLoop();
     lab.caller.queuedBytes = 0;
-    lab.messaging.resumeWriters();
+    lab.messaging.server.replies.resume();
     expect(lab.started).toEqual([]);
     lab.freeLoop();
     lab.open[0].end();
@@ -98,9 +98,9 @@ it('a stream pauses at 256 KiB, and all its writers go on when it has room', asy
   const goOn = vi.fn<() => void>();
   lab.caller.queuedBytes = 256 * KIB;
   for (let i = 0; i < 2; i++) void lab.open[0].drained().then(goOn);
-  await lab.messaging.resumeWriters();
+  await lab.messaging.server.replies.resume();
   expect(goOn).not.toHaveBeenCalled();
   lab.caller.queuedBytes--;
-  await lab.messaging.resumeWriters();
+  await lab.messaging.server.replies.resume();
   expect(goOn).toHaveBeenCalledTimes(2);
 });

@@ -105,7 +105,7 @@ describe('events that no peer confirms', () => {
     const { lines, log } = setUp();
     const warnings = new UndeliveredWarnings(log);
     warnings.reportPending(1);
-    warnings.noteCause(true);
+    warnings.haveOthersLeft = true;
     warnings.reportPending(1);
     const hints = lines.map(line => line.match(/none confirmed|had shut down/g));
     expect(hints).toEqual([['none confirmed'], ['had shut down']]);
