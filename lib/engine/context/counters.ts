@@ -65,7 +65,10 @@ const SESSION_DROPS: Record<SessionDrop, DropReason> = {
   forged: 'forged',
 };
 
-/** What a node has done since it started. Plain numbers, never reset. The host adds its direct events. */
+/** Lets the host add what happens outside the engine, such as direct events, to the same counters. */
+export type HostCounters = Pick<Counters, 'drop' | Extract<keyof Counters, `count${string}`>>;
+
+/** What an engine has done since it started. Plain numbers, never reset. */
 export class Counters {
   datagramsReceived = 0;
   datagramsSent = 0;
@@ -111,6 +114,30 @@ export class Counters {
 
   drop(reason: DropReason, count = 1): void {
     this.drops[reason] += count;
+  }
+
+  countSent(): void {
+    this.broadcastsSent++;
+  }
+
+  countUnheard(count: number): void {
+    this.broadcastsUnheard += count;
+  }
+
+  countUndelivered(count: number): void {
+    this.broadcastsUndelivered += count;
+  }
+
+  countDelivered(count: number): void {
+    this.broadcastsDelivered += count;
+  }
+
+  countTooLate(count: number): void {
+    this.eventsTooLate += count;
+  }
+
+  countLeftBehind(): void {
+    this.listenersLeftBehind++;
   }
 
   /** A data datagram that its session refused. */

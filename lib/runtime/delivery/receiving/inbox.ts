@@ -291,14 +291,14 @@ export class Inbox {
     // An event for a service is exempt, because it may have waited since before this node started.
     if (isOrdered && isAfterLaterGossip && topic.service === undefined) {
       // No `missed`: either the events were never promised to this node, or they were reported when the fence timed out.
-      counters.eventsTooLate += count;
+      counters.countTooLate(count);
       return;
     }
     this.hasPassedQueued = passes === QUEUED;
     if (!this.hasPassedQueued) this.skipGossip(passes);
     if (this.isMissedDue) this.raiseMissed();
     if (topic.service !== undefined) return this.deliverForService(topic, last, payloads.subarray(LENGTH_BYTES));
-    counters.broadcastsDelivered += count;
+    counters.countDelivered(count);
     // Sequences must ascend, even if queued gossip has used more of them than the emitter left free.
     this.lastSequence = isOrdered && passes === after ? Math.max(last, this.lastSequence + count) : last;
     this.deliverPayloads(payloads, count, this.lastSequence, arrival);
@@ -328,7 +328,7 @@ export class Inbox {
   private deliverGossiped(event: BroadcastEvent, follows: number, offset: number): void {
     const { parts, lane } = this;
     if (event.sequence <= this.gossipOvertaken) {
-      parts.engine.counters.eventsTooLate++;
+      parts.engine.counters.countTooLate(1);
       return;
     }
     if (event.sequence <= this.gossipSkipped) return;

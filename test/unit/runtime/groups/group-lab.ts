@@ -56,7 +56,7 @@ export class GroupLab extends Lab {
     const log = line => void (OTHER_LOGS.test(line) || logs.push(line));
     super({ logger: { log, warn: log, error: log }, closeTimeoutMs: 4_000, ...options });
     override(this.messaging.messenger, { maxBytes: maxSendQueueBytes });
-    override(this.owner.budget, { limit: maxSendQueueBytes });
+    override(this.owner.events.budget, { limit: maxSendQueueBytes });
     // Each jitter is in the middle of its range.
     this.parts.settings.network.random = bytes => bytes.set([0, 0, 0, 128]);
     Object.assign(this, { logs, self: new Member(this, this.self.id), router: this.messaging.client.parts.router });

@@ -138,14 +138,13 @@ it.each([
 });
 
 it('an expired backlog loses its older half at once, and the loss is logged and counted', () => {
-  const undelivered = vi.spyOn(parts.undelivered, 'add');
+  const [undelivered, leftBehind] = [vi.spyOn(parts.undelivered, 'add'), vi.spyOn(lab.counters, 'countLeftBehind')];
   listener.setPath('silent');
   for (const ms of [15_000, 1, 14_999]) {
     lab.emit();
     lab.pass(ms);
   }
-  expect(undelivered.mock.calls).toEqual([[1], [1]]);
-  expect([senderOf().backlog.events, lab.counters.listenersLeftBehind]).toEqual([1, 1]);
+  expect([undelivered.mock.calls, senderOf().backlog.events, leftBehind.mock.calls.length]).toEqual([[[1], [1]], 1, 1]);
 });
 
 it('a shortage of CPU postpones only a repeated poll', () => {
@@ -195,11 +194,12 @@ it('a closing node counts its unconfirmed events as undelivered', () => {
 });
 
 it('events count as unheard only while there is no link', () => {
+  const unheard = vi.spyOn(lab.counters, 'countUnheard');
   lab.emit();
   for (const each of [listener, bystander]) each.become('down');
   lab.queueEvent();
   lab.emit();
-  expect(lab.counters.broadcastsUnheard).toBe(2);
+  expect(unheard.mock.calls).toEqual([[2]]);
 });
 
 it.each([

@@ -48,12 +48,12 @@ describe('diagnostics', () => {
 });
 
 it('lost events are counted once, and delivered ones each', () => {
-  const drop = vi.spyOn(lab.counters, 'drop');
+  const [drop, delivered] = ['drop', 'countDelivered'].map(name => vi.spyOn(lab.counters, name));
   emitter.sendPositions({ a: 2 });
   lab.pass(10_000);
   emitter.sendEvent(7, { count: 2, flags: Flag.first });
   emitter.sendEvent(8);
-  expect([drop.mock.calls, lab.counters.broadcastsDelivered]).toEqual([[['segment_lost', 3]], 3]);
+  expect([drop.mock.calls, delivered.mock.calls]).toEqual([[['segment_lost', 3]], [[2], [1]]]);
   expect([lab.delivered, lab.sequences]).toEqual([
     ['!', 'd6', 'd7', 'd8'],
     [6, 7, 8],
