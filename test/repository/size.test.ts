@@ -4,18 +4,18 @@ import { expect, it } from 'vitest';
 
 /** Lower a limit after a deletion. Raise one only for a new feature, in a commit of its own. */
 const LIMITS = [
-  { part: 'runtime', lines: 24_976, numbers: 512 },
-  { part: 'engine', lines: 18_491, numbers: 733 },
+  { part: 'runtime', lines: 24_918, numbers: 512 },
+  { part: 'engine', lines: 18_431, numbers: 733 },
   { part: 'cache', lines: 8_443, numbers: 123 },
-  { part: 'nest', lines: 6_085, numbers: 52 },
-  { part: 'adapters', lines: 3_199, numbers: 49 },
-  { part: 'cli', lines: 1_829, numbers: 25 },
-  { part: 'dashboard', lines: 1_773, numbers: 26 },
+  { part: 'nest', lines: 6_078, numbers: 52 },
+  { part: 'adapters', lines: 3_173, numbers: 49 },
+  { part: 'cli', lines: 1_820, numbers: 25 },
+  { part: 'dashboard', lines: 1_771, numbers: 26 },
   { part: 'overview', lines: 991, numbers: 15 },
   { part: 'shared', lines: 757, numbers: 18 },
   { part: 'warnings', lines: 677, numbers: 0 },
   { part: 'metrics', lines: 609, numbers: 0 },
-  { part: 'testing', lines: 527, numbers: 6 },
+  { part: 'testing', lines: 525, numbers: 6 },
   { part: 'index.ts', lines: 50, numbers: 0 },
 ];
 
