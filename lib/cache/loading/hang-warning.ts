@@ -9,8 +9,8 @@ const HANG_MS = 10_000;
 const CHECK_MS = 1_000;
 
 const UNFOLLOWED_READERS =
-  'Callers that wait inside database transactions may have exhausted the connection pool. Wrap manually managed ' +
-  'transactions in cache.transaction().';
+  'Callers that wait inside database transactions may have exhausted the connection pool. Wrap the transactions of a ' +
+  'bare driver in cache.transaction().';
 
 const SECOND_CONNECTION =
   'The load runs in a transaction or a write method. Its loader probably needs a second connection, while such ' +

@@ -5,6 +5,7 @@ import { GwyhCache } from '../api/gwyh-cache.js';
 import { chainOf } from '../values/classes.js';
 import { isWithoutCache } from './without-cache.js';
 import { isObservable } from '../base/is-observable.js';
+import { runWithArguments } from '../writing/scope.js';
 
 /** Where `@Inject()` lists the properties of a class. Spelled out, because this entry point does not load Nest. */
 const PROPERTY_DEPS_METADATA = 'self:properties_metadata';
@@ -87,7 +88,7 @@ export function decorateMethod(
       const call: Call = { cache, label, instance: this!, args, proceed: () => callMethod(this!, args) };
       if (isFirstCall) warnOfMisuse(call);
       isFirstCall = false;
-      return Promise.resolve(intercept(call));
+      return Promise.resolve(runWithArguments(args, () => intercept(call)));
     } catch (error) {
       return Promise.reject(error);
     }

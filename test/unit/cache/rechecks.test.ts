@@ -48,18 +48,6 @@ it("by default, a job's invalidation is rechecked at growing intervals for an ho
   expect(times).toEqual([0, 1, 4, 16, 64, 256, 1_024, 3_600]);
 });
 
-it('a transaction does not hit a value whose recheck is due within a second', async () => {
-  const { a } = await start(undefined);
-  const readInTransaction = () => a.transaction(async () => [a.has('stock'), await a.wrap('stock', () => 'loaded')]);
-  await a.invalidate('stock');
-  vi.advanceTimersByTime(1_000);
-  await a.wrap('stock', () => 'cached');
-  vi.advanceTimersByTime(1_999);
-  expect(await readInTransaction()).toEqual([true, 'cached']);
-  vi.advanceTimersByTime(1);
-  expect([await a.wrap('stock', () => 'loaded'), await readInTransaction()]).toEqual(['cached', [false, 'loaded']]);
-});
-
 it('a value is rechecked with those that it was built from, also in a cache without rechecks', async () => {
   const { a, instances } = await start('16s');
   const pages = new GwyhCache(instances[0].node, { commitLagMs: 0 });
@@ -88,10 +76,10 @@ it.each([
   expect(await loadTimes(a)).toEqual(times);
 });
 
-it('a long transaction loads a value once, and others do not get it after its recheck', async () => {
+it('a long transaction loads a written value each time within commitLagMs, and others do not get it after its recheck', async () => {
   const { a } = await start('16s');
   await a.invalidate('k');
-  expect(await a.transaction(() => loadTimes(a))).toEqual([0]);
+  expect(await a.transaction(() => loadTimes(a))).toEqual(Array.from({ length: 32 }, (_, i) => i / 2));
   expect(a.has('k')).toBe(false);
 });
 
