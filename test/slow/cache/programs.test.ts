@@ -5,6 +5,7 @@ import { checkPrograms } from '../../support/cache-programs/compare.js';
 
 it.each([
   ['an ORM', 120],
+  ['an ORM and a bare driver', 40],
   ['a library that is not tracked', 40],
 ])('with %s, %i random programs read what they would without a cache', async (setup, count) => {
   const [{ hits, fetches, checks }] = await checkPrograms(setup, count);

@@ -67,8 +67,7 @@ export const ALLOWED_DIFFERENCES = [
   },
   {
     page: TRANSACTIONS,
-    sentence:
-      'The cache does not know about a lock, or about an isolation level that you do not pass to the tracked call.',
+    sentence: 'The cache does not know about an isolation level that you do not pass to the tracked call.',
     read: (read, run) =>
       read.transaction?.isolation === 'REPEATABLE READ' &&
       !read.transaction.isNamed &&

@@ -17,6 +17,8 @@ import { Manager } from './database.js';
 /** The providers by which the cache, which has no options, can learn of transactions. */
 export const SETUPS = {
   'an ORM': dataSource => [{ provide: Manager, useValue: new Manager(dataSource) }],
+  /** Only the transactions with a callback are the ORM's. */
+  'an ORM and a bare driver': dataSource => SETUPS['an ORM'](dataSource),
   'a library that is not tracked': () => [],
 };
 
@@ -97,7 +99,7 @@ async function startInstance(cluster, setup, index, otherClient) {
     }
   }
 
-  const dataSource = {};
+  const dataSource = { subscribers: [], createQueryRunner() {} };
   const logger = { log() {}, warn() {}, error() {} };
   const { instance, options } = cluster.prepare({ service: 'shop', requests: true, logger });
   const imports = [GwyhModule.forRoot(options), GwyhCacheModule.forRoot()];

@@ -50,7 +50,7 @@ export class Pool {
 
 /** Has the shape of TypeORM's `EntityManager`. Outside a transaction, each query takes a connection from the pool. */
 export class Manager {
-  readonly queryRunner = { isTransactionActive: false };
+  queryRunner = { manager: this, isTransactionActive: false, hasEvents: false };
   isReleased = false;
   private changes = {};
   private snapshot;
@@ -84,21 +84,34 @@ export class Manager {
     return this.transactByHand(isolation, work);
   }
 
-  /** Commits unless the work throws. Within a transaction, it makes a savepoint. */
-  transactByHand(isolation, work) {
-    return this.withConnection(async () => {
-      const inner = new Manager(this.dataSource);
+  /** Commits unless the work throws. Within a transaction, it makes a savepoint. A bare driver has no events. */
+  transactByHand(isolation, work, hasEvents = true) {
+    const isSavepoint = this.queryRunner.isTransactionActive;
+    const inner = new Manager(this.dataSource);
+    if (isSavepoint) inner.queryRunner = this.queryRunner;
+    else Object.assign(inner.queryRunner, { isTransactionActive: true, hasEvents });
+    void inner.announce('beforeTransactionStart');
+    const end = async (statement, event) => {
+      await inner.execute(statement);
+      inner.queryRunner.isTransactionActive = isSavepoint;
+      const announcing = inner.announce(event);
+      // A loader that outlives the transaction keeps its connection.
       inner.queryRunner.isTransactionActive = true;
+      await announcing;
+    };
+    return this.withConnection(async () => {
       inner.changes = { ...this.changes };
-      const takesSnapshot = isolation === 'REPEATABLE READ' && !this.queryRunner.isTransactionActive;
+      const takesSnapshot = isolation === 'REPEATABLE READ' && !isSavepoint;
+      if (takesSnapshot) void inner.announce('beforeQuery', `SET TRANSACTION ISOLATION LEVEL ${isolation}`);
       await inner.execute(
         () => (inner.snapshot = takesSnapshot ? { ...this.dataSource.database.rows } : this.snapshot),
       );
+      void inner.announce('afterTransactionStart');
       try {
         await work(inner);
-        await inner.execute(() => this.apply(inner.changes));
+        await end(() => this.apply(inner.changes), 'afterTransactionCommit');
       } catch (error) {
-        await inner.execute(() => (inner.changes = {}));
+        await end(() => (inner.changes = {}), 'afterTransactionRollback');
         throw error;
       }
     });
@@ -109,7 +122,14 @@ export class Manager {
     else this.dataSource.database.commit(changes);
   }
 
+  private announce(event, query) {
+    const { queryRunner } = this;
+    if (!queryRunner.hasEvents) return undefined;
+    return Promise.all(this.dataSource.subscribers.map(each => each[event]({ queryRunner, query })));
+  }
+
   private execute(statement, ms = 1) {
+    void this.announce('beforeQuery', 'SELECT');
     const { clock } = this.dataSource.database;
     return this.withConnection(async () => {
       await clock.sleep(1);

@@ -17,8 +17,11 @@ const bystander = step('bystander', { ...query, instance: oneOf(0, 1) });
 const reading = weighted([5, read], [1, parallelReads], [2, bystander]);
 
 const transaction = {
-  /** `manual` is a `QueryRunner`, `callback` the ORM's method, and `wrapped` a manual one in `cache.transaction()`. */
-  form: oneOf('manual', 'manual', 'callback', 'callback', 'wrapped'),
+  /**
+   * `manual` is a `QueryRunner`, and `helper` one that another function has begun. `callback` is the ORM's method, and
+   * `wrapped` a manual one in `cache.transaction()`.
+   */
+  form: oneOf('manual', 'helper', 'callback', 'callback', 'wrapped'),
   isolation: oneOf('READ COMMITTED', 'READ COMMITTED', 'READ COMMITTED', 'REPEATABLE READ'),
   end: oneOf('commit', 'commit', 'commit', 'rollback', 'rollback', 'throw'),
   /** What it becomes within another transaction. */

@@ -271,9 +271,10 @@ export class Run {
     // `cache.transaction()` is meant for a whole transaction.
     const isSavepoint = context.transaction !== undefined && nesting === 'savepoint' && form !== 'wrapped';
     const manager = isSavepoint ? context.manager : call.pool;
-    const isFollowed = form === 'wrapped' || (form === 'callback' && this.apps.setup === 'an ORM');
+    const { setup } = this.apps;
+    const isNamed = setup === 'an ORM' || (setup === 'an ORM and a bare driver' && form === 'callback');
     const { pool } = manager.dataSource;
-    const own = { pool, isFollowed, isolation, isNamed: isFollowed && form === 'callback', startedAt: this.now };
+    const own = { pool, isFollowed: isNamed || form === 'wrapped', isolation, isNamed, startedAt: this.now };
     if (!isSavepoint) this.transactions.push(own);
     const rollback = new Rollback();
     const work = async inner => {
@@ -281,7 +282,12 @@ export class Run {
       if (end !== 'commit') throw rollback;
     };
     const forms = {
-      manual: () => manager.transactByHand(isolation, work),
+      manual: () => manager.transactByHand(isolation, work, isNamed),
+      async helper() {
+        const inCaller = AsyncLocalStorage.snapshot();
+        await Promise.resolve();
+        return manager.transactByHand(isolation, inner => inCaller(work, inner), isNamed);
+      },
       callback: () => manager.transaction(isolation, work),
       wrapped: () => call.cache.transaction(forms.manual),
     };
