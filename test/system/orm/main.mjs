@@ -1,6 +1,6 @@
 // Runs a Nest application with the packed package, a real ORM and its database. See docs/contributing.md.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -8,7 +8,9 @@ import { warningsIn } from '../../support/logged-warnings.mjs';
 import { createWorkspace, pack } from '../../support/package-commands.mjs';
 import { installProject } from './installation.mjs';
 import { startInstances } from './instances.mjs';
+import { MANUAL } from './manual-scenarios.mjs';
 import { startMongoDb } from './mongodb.mjs';
+import { startMySql } from './mysql.mjs';
 import { startPostgres } from './postgres.mjs';
 import { PROJECTS } from './projects.mjs';
 import { DEPLOY, MIKRO_ORM } from './scenarios.mjs';
@@ -50,7 +52,8 @@ async function checkProject(directory, project) {
   await installProject(directory, project, { tarball, noCheck: values.tarball !== undefined });
   if (project.apps === undefined) return checkUnitTests(directory);
   const require = createRequire(join(directory, 'package.json'));
-  const openDatabase = 'mongoose' in project.packages ? openMongoDb : openPostgres;
+  const { mongoose, mysql2 } = project.packages;
+  const openDatabase = mongoose ? openMongoDb : mysql2 ? openMySql : openPostgres;
   for (const [name, scenarios] of Object.entries(project.apps)) {
     console.log(` ${name}.ts`);
     const database = await openDatabase(require);
@@ -69,8 +72,13 @@ async function openPostgres(require) {
 }
 
 async function openMongoDb(require) {
-  const { url, stop } = await startMongoDb(join(temporary, 'mongodb'), require('mongoose').mongo);
+  const { url, stop } = await startMongoDb(mkdtempSync(join(temporary, 'mongodb-')), require('mongoose').mongo);
   return { env: { DATABASE_URL: url }, close: stop };
+}
+
+async function openMySql(require) {
+  const { socketPath, stop } = await startMySql(mkdtempSync(join(temporary, 'mysql-')), require('mysql2/promise'));
+  return { env: { MYSQL_SOCKET: socketPath }, close: stop };
 }
 
 async function checkApp(main, scenarios, { env, sql }) {
@@ -92,7 +100,10 @@ async function checkApp(main, scenarios, { env, sql }) {
     for (const way of ways) for (const scenario of inTransaction) await check(scenario, { ...context, way });
     if (scenarios.some(each => each.needsDefaults)) await check(DEPLOY, context);
     // The bank tries to cache entities, and those of MikroORM cannot be copied.
-    const isExpected = line => scenarios === MIKRO_ORM && line.includes('reason: uncopyable');
+    // The first sale of a product gets a hit, and then invalidates it.
+    const isExpected = line =>
+      (scenarios === MIKRO_ORM && line.includes('reason: uncopyable')) ||
+      (scenarios === MANUAL && line.includes('GWYH_CACHE_LOST_UPDATE'));
     const warnings = instances.flatMap(({ log }) => warningsIn(log)).filter(line => !isExpected(line));
     assert.deepEqual(warnings, []);
   } finally {

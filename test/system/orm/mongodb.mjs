@@ -1,6 +1,5 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
 import { start } from '../../support/package-commands.mjs';
 import { freeTcpPort } from '../../support/processes/free-ports.ts';
 import { until } from './instances.mjs';
@@ -8,7 +7,6 @@ import { until } from './instances.mjs';
 /** Starts a server on loopback with the book of schema.sql. It is a replica set, because transactions need one. */
 export async function startMongoDb(folder, { Decimal128, MongoClient }) {
   if (spawnSync('mongod', ['--version']).error) throw new Error('MongoDB is not installed. Put mongod on the PATH.');
-  mkdirSync(folder);
   const port = await freeTcpPort();
   const network = ['--bind_ip=127.0.0.1', `--port=${port}`, '--nounixsocket'];
   const server = start('mongod', [...network, '--replSet=test', '--dbpath=.', '--logpath=log'], { cwd: folder });
