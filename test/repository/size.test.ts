@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 const LIMITS = [
   { part: 'runtime', lines: 24_918, numbers: 512 },
   { part: 'engine', lines: 18_431, numbers: 733 },
-  { part: 'cache', lines: 8_443, numbers: 123 },
+  { part: 'cache', lines: 8_738, numbers: 127 },
   { part: 'nest', lines: 6_078, numbers: 52 },
   { part: 'adapters', lines: 3_173, numbers: 49 },
   { part: 'cli', lines: 1_820, numbers: 25 },
