@@ -5,11 +5,14 @@ import { isObject, isPlainObject } from '../base/difference.js';
 
 export const BUILT_IN = /\{\s*\[native code\]\s*\}$/;
 
-/** A `#private` member as it is written, and as TypeScript, SWC, Babel and esbuild compile it for older targets. */
-const PRIVATE_MEMBER = /\bthis\.#|\w\.#\w|_classPrivate|_class_private_|__privateAdd/;
+/**
+ * A `#private` member as it is written, and as TypeScript, SWC, Babel and esbuild compile it for older targets. SWC's
+ * minifier leaves only the text of an error.
+ */
+const PRIVATE_MEMBER = /\bthis\.#|\w\.#\w|_classPrivate|_class_private_|__privateAdd|same private elements twice/;
 
 /** A minifier renames those helpers. What remains is that two calls get the instance and the same table: `a(this,t)`. */
-const MINIFIED_MEMBER = /^class\b[^]*?[^\w$.][\w$]{1,2}\(this,([\w$]{1,2})[,)][^]*\(this,\1[,)]/;
+const MINIFIED_MEMBER = /^class\b[^]*?[^\w$.][\w$]{1,2}\(this,([\w$]{1,2})[,)][^]*\((?:this,\1|\1,this)[,)]/;
 
 /** Source that relies on a WeakMap's entry for the instance. A memo, as in bson's `ObjectId`, checks for the entry first. */
 const READS_WEAK_MAP = /return [\w$.]+\.get\(this\)\s*[;}\n]|\.get\(this\)(?!;?\s*(?:if\b|\?\?|\|\|))/;

@@ -249,6 +249,17 @@ it.each([
   ['a private method after SWC', withHelpers('_class_private_method_init', '_class_private_method_get')],
   ['a private method after Babel', withHelpers('_classPrivateMethodInitSpec', '_assertClassBrand')],
   ['a private method after a minifier', withHelpers('a', 'b', '')],
+  [
+    "a private method after Babel's helpers are minified",
+    `var t = new WeakSet(), a = (o, set) => set.add(o), b = (set, o) => Number(set.has(o));
+    class Order{constructor(){a(this,t);this.net=5}get gross(){return this.net+b(t,this)}}`,
+  ],
+  [
+    "a private method after SWC's helpers are inlined",
+    `var t = new WeakSet();
+    class Order{constructor(){if(t.has(this))throw TypeError("Cannot initialize the same private elements twice");
+    t.add(this),this.net=5}get gross(){return this.net+Number(t.has(this))}}`,
+  ],
   ['a WeakMap behind a function', withState('secretsOf(this).tax')],
   ['a WeakMap with a default', withState('(secrets.get(this) ?? { tax: 0 }).tax')],
 ])('an entity with %s works on each read', async (_name, source) => {
