@@ -29,9 +29,7 @@ export class MemberDelays {
 
   /** How many members announce a delay. */
   count(now: number): number {
-    let count = 0;
-    for (const { until } of this.announcements.values()) if (now < until) count++;
-    return count;
+    return this.announcements.values().reduce((count, { until }) => count + Number(now < until), 0);
   }
 
   /** Call for each heartbeat and ack. Each one says the member's delay, which is normally 0. */

@@ -51,7 +51,8 @@ export class Readiness {
     this.linkedSince = Math.min(this.linkedSince, now);
     const deadline = this.linkedSince + READY_TIMEOUT_MS;
     const answers = this.seeds.answersUntil(now);
-    if (now >= deadline || this.hasReadyLinks() || (now >= answers && !this.hasReadyPeer())) return true;
+    const isNobodyReady = now >= answers && !this.peers.all().some(({ roles }) => roles.isReady);
+    if (now >= deadline || this.hasReadyLinks() || isNobodyReady) return true;
     this.context.timers.set(this.timer, now < answers ? Math.min(answers, deadline) : deadline);
     return false;
   }
@@ -61,9 +62,5 @@ export class Readiness {
     const hears = links.some(({ roles }) => roles.isReady && roles.isFeedActive);
     if (this.context.options.isObserver) return hears;
     return hears && links.some(({ roles }) => roles.isReady && roles.isSubscriber);
-  }
-
-  private hasReadyPeer(): boolean {
-    return this.peers.all().some(({ roles }) => roles.isReady);
   }
 }

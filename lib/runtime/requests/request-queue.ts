@@ -156,7 +156,6 @@ export class RequestQueue {
   /** Whether all slots are held by runs that had begun by then. A stream that has replied may hold one for good. */
   private areAllSilentSince(time: number): boolean {
     if (this.hasFreeSlot) return false;
-    for (const { startedAt = Infinity, hasReplied } of this.holders) if (hasReplied || startedAt > time) return false;
-    return true;
+    return this.holders.values().every(({ startedAt = Infinity, hasReplied }) => !hasReplied && startedAt <= time);
   }
 }

@@ -175,11 +175,10 @@ export class IhaveSender {
 
   private queue(link: StreamLink, at: number, pauseMs: number = IHAVE_PAUSE_MS): void {
     if (link.isIhaveQueued) return;
-    let queue = this.queues.get(link.peer);
-    if (queue === undefined) {
-      queue = new IhaveQueue(new Timer(now => this.send(link.peer, now)));
-      this.queues.set(link.peer, queue);
-    }
+    const queue = this.queues.getOrInsertComputed(
+      link.peer,
+      peer => new IhaveQueue(new Timer(now => this.send(peer, now))),
+    );
     link.isIhaveQueued = true;
     queue.due.push(link);
     const { timers, pressure } = this.context;

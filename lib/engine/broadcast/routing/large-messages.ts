@@ -241,9 +241,7 @@ export class LargeMessages {
   }
 
   private eagerLinkOf(stream: OriginStream): StreamLink | undefined {
-    for (const link of stream.links.values())
-      if (link.receiveMode === ForwardingMode.eager && link.peer.isLink) return link;
-    return undefined;
+    return stream.links.values().find(link => link.receiveMode === ForwardingMode.eager && link.peer.isLink);
   }
 
   private stallTimeoutMs(stream: OriginStream): number {

@@ -13,8 +13,7 @@ export class MethodCalls implements HandlerObserver {
   static beginHandler(context: object): MethodCalls {
     if (!isInstalled) installHandlerObservers();
     isInstalled = true;
-    const calls = byContext.get(context) ?? new MethodCalls();
-    byContext.set(context, calls);
+    const calls = byContext.getOrInsertComputed(context, () => new MethodCalls());
     observeHandler(context, calls);
     calls.runningHandlers++;
     return calls;

@@ -39,9 +39,7 @@ export class DirectReceiver implements SourceHost {
   ) {}
 
   get heldBytes(): number {
-    let bytes = 0;
-    for (const { inbox } of this.watched) bytes += inbox.heldBytes;
-    return bytes;
+    return this.watched.values().reduce((bytes, { inbox }) => bytes + inbox.heldBytes, 0);
   }
 
   inboxesOf(origin: NodeId): Inbox[] {
