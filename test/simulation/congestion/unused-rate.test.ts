@@ -28,4 +28,17 @@ describe('a link whose rate is far above the capacity of its path', () => {
     expect(pair.delaysMs).toHaveLength(pair.emitted);
     expect(pair.delaysMs.at(-1)).toBeLessThan(25);
   });
+
+  it('stops overflowing a small buffer with a steady feed', async () => {
+    const bottleneck = { bytesPerMs: FAST_BYTES_PER_MS, bufferMs: 20 };
+    const pair = startStallingPair({ seed: 1, latencyMs: 0.2, bottleneck });
+    pair.emit(1_000_000, 80, 1_000, 2_000);
+    await pair.runUntil(2_000);
+
+    bottleneck.bytesPerMs = 1_250;
+    pair.emit(30_000, 24, 2_000, 12_000);
+    await pair.runUntil(12_000);
+    const offered = pair.offered.filter(({ at }) => at > 7_000);
+    expect(offered.filter(({ isDropped }) => isDropped).length / offered.length).toBeLessThan(0.05);
+  });
 });

@@ -397,6 +397,48 @@ describe('no report', () => {
 });
 
 describe('a rate that is not used', () => {
+  const overflow = {
+    isLimited: false,
+    isRateSample: false,
+    queueMs: QUEUE_MS + 1,
+    isBacklogged: false,
+    sent: OVERFLOW_SAMPLE,
+    missing: 6,
+    arrivalRate: 100,
+  };
+
+  it.each([
+    ['steady', 0],
+    ['drain', 2],
+    ['cubic', 80],
+  ])('halves with each buffer overflow, down to the arrival rate, in %s mode', (mode, roundsWithQueue) => {
+    steady();
+    rounds(roundsWithQueue, { queueMs: 40 });
+    expect(control.mode).toBe(mode);
+    const { rate } = control;
+    rounds(1, overflow);
+    expect(control.rate).toBe(rate / 2);
+    rounds(8, overflow);
+    expect(control.rate).toBe(overflow.arrivalRate);
+  });
+
+  it('is cut only once by the overflow that ends start-up', () => {
+    control.start(1_000);
+    rounds(1, overflow);
+    expect(control.rate).toBeCloseTo(DRAIN_RATIO * 1_000 * (1 - overflow.missing / overflow.sent), 6);
+  });
+
+  it.each([
+    ['loss without a standing queue', { queueMs: QUEUE_MS }],
+    ['a queue without loss', { missing: 0 }],
+    ['a round of few datagrams', { sent: OVERFLOW_SAMPLE - 1 }],
+    ['an arrival rate above it', { arrivalRate: 2_000 }],
+  ])('is unchanged by %s', (_, difference) => {
+    steady();
+    rounds(5, { ...overflow, ...difference });
+    expect(control.rate).toBe(1_000);
+  });
+
   it('falls to that of the start, and is found anew', () => {
     steady();
     control.onIdle(2 * IDLE_HALVING_MS, 1_000);
