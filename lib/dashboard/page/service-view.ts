@@ -88,7 +88,7 @@ function drawList(services: readonly ChartedService[], selected: ChartedService 
 /** The last error of each pattern, the newest first. */
 function drawErrors(patterns: readonly PatternView[]): void {
   const failed = patterns.filter(({ lastError }) => lastError).sort((a, b) => a.lastError!.ageMs - b.lastError!.ageMs);
-  const keys = failed.map(describePattern);
+  const keys = failed.map(row => `${VERBS[row.direction][row.kind]} ${nameOf(row)}`);
   byId('error-list').hidden = failed.length === 0;
   syncChildren(byId('errors'), 'li', keys).forEach((item, i) => {
     const { name, message, eventId, ageMs, replica } = failed[i].lastError!;
@@ -97,10 +97,6 @@ function drawErrors(patterns: readonly PatternView[]): void {
     texts.forEach((text, k) => setText(item.children[k], text));
     item.classList.toggle('old', ageMs > RECENT_ERROR_MS);
   });
-}
-
-function describePattern(row: PatternView): string {
-  return `${VERBS[row.direction][row.kind]} ${nameOf(row)}`;
 }
 
 function nameOf({ pattern, queue }: PatternView): string {

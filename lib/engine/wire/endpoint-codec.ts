@@ -31,7 +31,7 @@ export function decodeEndpoint(bytes: Uint8Array): Endpoint | undefined {
   if (port === 0) return undefined;
   const isIpv4 = bytes.length === IPV4_BYTES;
   if (!(isIpv4 ? isUnicastIpv4(bytes) : isUnicastIpv6(bytes))) return undefined;
-  return { address: isIpv4 ? formatIpv4(bytes) : formatIpv6(bytes), port };
+  return { address: isIpv4 ? bytes.subarray(0, 4).join('.') : formatIpv6(bytes), port };
 }
 
 /** Includes 240.0.0.0/4, which networks that are short of addresses use. */
@@ -48,10 +48,6 @@ function isUnicastIpv6(bytes: Uint8Array): boolean {
 
 function isUnspecified(bytes: Uint8Array): boolean {
   return bytes.subarray(0, 16).every(byte => byte === 0);
-}
-
-function formatIpv4(bytes: Uint8Array): string {
-  return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
 }
 
 function formatIpv6(bytes: Uint8Array): string {
