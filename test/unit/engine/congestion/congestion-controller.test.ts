@@ -9,6 +9,7 @@ import {
   MIN_RATE,
   NO_REPORT_MS,
   OUTAGE_RATIO,
+  OVERFLOW_SAMPLE,
 } from '../../../../lib/engine/congestion/congestion-controller.js';
 import { MIN_PROBED_RATE, TRIMMED_RATIO } from '../../../../lib/engine/congestion/rate-probe.js';
 import { EMPTY_QUEUE_MS, QUEUE_MS, type Round } from '../../../../lib/engine/congestion/round.js';

@@ -237,6 +237,11 @@ describe('loss on a path with a buffer', () => {
       expect(state()).toEqual(['drain', near((0.85 * 600) / 0.8)]);
     });
 
+    it('is added to the rate to which an overflow lowers an unused one', () => {
+      rounds(1, { queueMs: 30, arrivalRate: 600, missing: 45, isLimited: false, isBacklogged: false });
+      expect(state()).toEqual(['steady', near(600 / 0.8)]);
+    });
+
     it('makes a long round count once', () => {
       expect(step({ ms: 100 })).toBeCloseTo(growth(1_000), 6);
     });
