@@ -1,29 +1,29 @@
 import { countUndefined } from '../base/name-check.js';
 
-const GAP = '\0omitted';
-
-/** Each of its properties is itself, and so is the result of calling it. In a key, it shows as `GAP`. */
-const ANYTHING: object = new Proxy(() => ANYTHING, {
-  get: (_, name) => (name === Symbol.toPrimitive ? () => GAP : ANYTHING),
-});
-
-/** Stands for an object whose properties the key reads. It reads as `undefined` itself, so that `id ?? user.id` proves nothing. */
-const ANY_OBJECT = new Proxy({}, { get: (_, name) => (name === Symbol.toPrimitive ? () => undefined : ANYTHING) });
+/** Has every property and method. A part that has been printed once is `null` from then on. */
+function standIn(printed: Set<string>, path = ''): unknown {
+  const partAt = (step: string): unknown => (printed.has(path + step) ? null : standIn(printed, path + step));
+  const get = (_: unknown, name: string | symbol): unknown =>
+    name === Symbol.toPrimitive || name === 'toJSON' ? () => printed.add(path).size : partAt(`.${String(name)}`);
+  return new Proxy(() => partAt('()'), { get });
+}
 
 /**
- * How many of a key's `undefined` stand for an omitted argument, as in `${filter}` or `${filter?.text}`. One that the key
- * gives a default, as in `${page ?? 1}`, does not show there, and must not excuse another part.
+ * How many of a key's `undefined` stand for an omitted argument, as in `${filter}` or `${filter?.text}`. Those turn into
+ * `null` once the printed part is `null`, whereas the fallback in `${user?.id ?? request.user.id}` stays `undefined`.
  *
  * @param keyWith builds the key again, with a value in place of that argument.
  */
 export function countOmitted(key: string, keyWith: (argument: unknown) => unknown): number {
-  function countReplaced(argument: unknown, shownAs: string): number {
+  function countReplaced(argument: unknown): number {
     try {
+      // This shows a stand-in which of its parts are printed.
+      if (argument !== null) keyWith(argument);
       const other = String(keyWith(argument));
-      return other.includes(shownAs) ? Math.max(0, countUndefined(key) - countUndefined(other)) : 0;
+      return other.includes('null') ? Math.max(0, countUndefined(key) - countUndefined(other)) : 0;
     } catch {
       return 0;
     }
   }
-  return countReplaced(null, 'null') || countReplaced(ANY_OBJECT, GAP);
+  return countReplaced(null) || countReplaced(standIn(new Set()));
 }

@@ -16,10 +16,20 @@ export function parametersOf(method: Function): string[] {
   return list.split(',').filter(parameter => parameter.trim() !== '');
 }
 
-/** The positions of the parameters that are `undefined` if their argument is. */
+/** The positions of the parameters that have no default, neither in their list nor in the function's body. */
 export function positionsWithoutDefault(method: Function): number[] {
   const parameters = parametersOf(method);
   // A bound function has no source.
-  const positions = Array.from({ length: Math.max(method.length, parameters.length) }, (_, position) => position);
-  return positions.filter(position => !/=|\.\.\./.test(parameters[position] ?? ''));
+  const all = Array.from({ length: Math.max(method.length, parameters.length) }, (_, at) => parameters[at] ?? '');
+  return [...all.keys()].filter(at => !/=|\.\.\./.test(all[at]!) && !hasFallback(String(method), all[at]!.trim()));
+}
+
+/**
+ * Whether the code takes another value if the parameter is missing, as in `user ? user.id : request.user.id`. No call
+ * can tell that from `user?.id`. It does not count if the code also has `user?.`, `?? {}` or `: undefined`.
+ */
+function hasFallback(source: string, parameter: string): boolean {
+  const name = String.raw`(?<![\w$.])${RegExp.escape(parameter)}\s*`;
+  const test = String.raw`${name}(?:(?:\?\?|\|\|)(?!\s*\{\s*\})|\?(?![.?])|[!=]=)|if\s*\(!?${name}\)`;
+  return RegExp(test).test(source) && !RegExp(String.raw`${name}\?\.|[?:]\s*(?:undefined|void 0)`).test(source);
 }

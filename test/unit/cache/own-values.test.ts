@@ -302,6 +302,17 @@ describe('a key that cannot tell two calls apart', () => {
     (user, filter) => `orders:${user.id}:${JSON.stringify(filter)}`,
     (user, _unused) => `orders:${user.id}`,
     (user, id) => `orders:${id ?? user.id}`,
+    (user, other) => `orders:${other?.id ?? user.id}`,
+    (user, other) => `orders:${other?.id.toString() || user.id}`,
+    (user, other) => `orders:${other?.id ? other.id : user.id}`,
+    (user, other) => `orders:${(other ?? user).id}`,
+    (user, other) => `orders:${other ? other.id : user.id}`,
+    (user, id) => `orders:${id === undefined ? user.id : id}`,
+    (user, filter) => `orders:${filter?.owner ?? user.id}:${filter?.text}`,
+    (user, other) => {
+      if (!other) return `orders:${user.id}`;
+      return `orders:${other.id}`;
+    },
     (user, isAdmin) => (isAdmin ? 'orders' : `orders:${user.id}`),
   ])('is not excused by an omitted argument in %s', async keyOf => {
     const { read, warnings } = await startWithKey(keyOf);
@@ -312,6 +323,12 @@ describe('a key that cannot tell two calls apart', () => {
   it.each([
     (user, filter) => `orders:${user.sub}:${JSON.stringify(filter)}`,
     (user, filter) => `orders:${user.sub}:${encodeURIComponent(filter)}`,
+    (user, filter) => `orders:${user.sub}:${JSON.stringify(filter?.ids)}`,
+    (user, filter) => `orders:${filter?.owner ?? user.sub}:${filter?.text}`,
+    (user, filter) => `orders:${user.sub}:${(filter ?? {}).text}`,
+    (user, filter) => `orders:${user.sub}:${filter && filter.text}`,
+    (user, filter) => `orders:${user.sub}:${filter ? filter.text : undefined}`,
+    (user, filter) => `orders:${user.sub}:${filter ? 'some' : 'all'}:${filter?.text}`,
     (user, from) => `orders:${user.sub}:${from?.toISOString()}`,
     (user, filter) => `orders:${user.sub}:${filter?.ids.toSorted().join()}`,
     (user, filter) => `orders:${user.sub}:${filter?.page ?? 1}:${filter?.text}:${filter?.color}`,
