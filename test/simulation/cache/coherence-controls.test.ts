@@ -72,9 +72,10 @@ it.each([
   expect((await runTransactionsWorkload(1)).faults).not.toEqual([]);
 });
 
-// With rechecks, a short transaction would not hit what was loaded since its invalidation anyway.
 it("an application without rechecks gets wrong rows without a transaction's own loads", async () => {
   const options = { commitLagMs: 0 };
+  // Otherwise, a short transaction would not hit what was loaded since its invalidation anyway.
+  vi.spyOn(RecentInvalidations.prototype, 'mayBeUncommitted').mockReturnValue(false);
   expect((await runTransactionsWorkload(1, options)).faults).toEqual([]);
   vi.spyOn(Transaction.prototype, 'covers').mockReturnValue(false);
   expect((await runTransactionsWorkload(1, options)).faults).not.toEqual([]);
