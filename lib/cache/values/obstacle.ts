@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { Class } from '../base/cache-options.js';
 import { isObject, quotePath } from '../base/difference.js';
-import { type ClassList, hasHiddenState, hasNoProperties } from './class-list.js';
+import { type ClassList, hasHiddenState } from './class-list.js';
 import { isConstant } from './classes.js';
 
 const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
@@ -53,7 +53,7 @@ function findProblem(original: unknown, arrived: unknown, classes: ClassList): s
     if (hasHiddenState(type)) return `${instance}, which has #private or built-in state. ${LAST_RESORT}`;
     const isRevived = isObject(arrived) && constructorOf(arrived) === type;
     if (!isRevived && isConstant(original)) return `${instance}, and a constant. Look it up in a "revive" function.`;
-    if (!isRevived && hasNoProperties(original))
+    if (!isRevived && Object.keys(original).length === 0)
       return `${instance} without properties, which may keep its state elsewhere. ${LAST_RESORT}`;
     if (!isRevived) return `${instance}. Add that class to the cache's option "classes".`;
   }

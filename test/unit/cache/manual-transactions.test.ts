@@ -222,14 +222,24 @@ it('a runner that is released without a commit caches nothing, and costs no load
   expect([await app.read(1), await app.read(2)]).toEqual([1, 1]);
 });
 
-it("a load is not cached if only its query shows that it is in somebody's transaction", async () => {
-  const app = await start();
-  const runner = await app.beginInHelper();
-  app.pass(30_000);
-  await app.cache.wrap('row', () => runner.manager.query('SELECT').then(() => 'uncommitted'));
-  await runner.end('Rollback');
-  expect(await app.read('committed')).toBe('committed');
-});
+it.each([
+  ['Commit', 'no key', 'loaded'],
+  ['Rollback', 'no key', 'again'],
+  ['Commit', 'row', 'again'],
+])(
+  'a load whose query reveals a transaction waits for its %s, after %s was invalidated',
+  async (end, key, expected) => {
+    const app = await start({ commitLagMs: 0 });
+    const runner = await app.beginInHelper();
+    app.pass(30_000);
+    // The transaction's snapshot may be older than this.
+    await app.cache.invalidate(key);
+    await app.cache.wrap('row', () => runner.manager.query('SELECT').then(() => 'loaded'));
+    expect(app.cache.stats().entries).toBe(0);
+    await runner.end(end);
+    expect(await app.read('again')).toBe(expected);
+  },
+);
 
 it('a loader that has a transaction of its own is cached', async () => {
   const app = await start();
