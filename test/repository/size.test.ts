@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 const LIMITS = [
   { part: 'runtime', lines: 24_910, numbers: 512 },
   { part: 'engine', lines: 18_427, numbers: 734 },
-  { part: 'cache', lines: 8_736, numbers: 127 },
+  { part: 'cache', lines: 8_734, numbers: 127 },
   { part: 'nest', lines: 6_076, numbers: 52 },
   { part: 'adapters', lines: 3_173, numbers: 49 },
   { part: 'cli', lines: 1_820, numbers: 25 },

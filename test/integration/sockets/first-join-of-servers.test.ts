@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { EventPattern } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { udpNetwork } from '../../../lib/runtime/network/udp-network.js';
@@ -93,8 +93,9 @@ it('a server whose seed stays down keeps the events that it has accepted, and re
   await expect.poll(() => runs.toSorted(), PATIENT).toEqual(['event', 'job']);
 }, 90_000);
 
-// The last test, because its request makes the whole process a server.
 it('a server that Nest does not know ends the wait of a standalone client, but not that of a context', async () => {
+  vi.stubEnv('VITEST_WORKER_ID', undefined);
+  onTestFinished(() => void vi.unstubAllEnvs());
   const peers = [await freeAddress()];
   const client = new GwyhClientProxy({ ...DEFAULTS, peers });
   onTestFinished(() => client.close());
