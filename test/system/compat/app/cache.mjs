@@ -1,6 +1,5 @@
 // The cache commands of instance.mjs.
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
-import { NestFactory } from '@nestjs/core';
 import { Keyv } from 'keyv';
 import { GwyhNode } from 'nestjs-gwyh';
 import { GwyhCache, GwyhCached, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
@@ -13,28 +12,29 @@ export const cacheModule = CacheModule.registerAsync({
 });
 
 /** Two cached methods with one key. Each loads the value that its caller passes. */
-async function createUsers(cache) {
-  class Users {
-    async login(_key, loaded) {
-      return loaded;
-    }
+class Users {
+  async login(_key, loaded) {
+    return loaded;
+  }
 
-    async profile(_key, loaded) {
-      return loaded;
-    }
+  async profile(_key, loaded) {
+    return loaded;
   }
-  for (const name of ['login', 'profile']) {
-    const descriptor = Object.getOwnPropertyDescriptor(Users.prototype, name);
-    GwyhCached({ key: key => key })(Users.prototype, name, descriptor);
-    Object.defineProperty(Users.prototype, name, descriptor);
-  }
-  const root = { module: Users, providers: [{ provide: GwyhCache, useValue: cache }] };
-  return (await NestFactory.createApplicationContext(root, { logger: false })).get(Users);
+}
+for (const name of ['login', 'profile']) {
+  const descriptor = Object.getOwnPropertyDescriptor(Users.prototype, name);
+  GwyhCached({ key: key => key })(Users.prototype, name, descriptor);
+  Object.defineProperty(Users.prototype, name, descriptor);
 }
 
-export function createCaches(app, cacheOptions) {
-  const [node, pages] = [app.get(GwyhNode), app.get(CACHE_MANAGER)];
-  const cache = new GwyhCache(node, cacheOptions);
+/** `distribute` shares only the methods of providers that exist at startup. */
+export const cacheProviders = options => [
+  { provide: GwyhCache, inject: [GwyhNode], useFactory: node => new GwyhCache(node, options) },
+  Users,
+];
+
+export function createCaches(app) {
+  const [node, pages, cache, users] = [GwyhNode, CACHE_MANAGER, GwyhCache, Users].map(token => app.get(token));
   const store = new Keyv({ store: new GwyhKeyvStore(node) });
 
   const inStore = key => ({ fill: () => store.set(key, 'value'), has: () => store.has(key) });
@@ -59,7 +59,7 @@ export function createCaches(app, cacheOptions) {
     keyvNamespacedClear: id => ({ ...inPages(id), invalidate: () => pages.clear() }),
   };
 
-  let commit, users;
+  let commit;
   const commands = {
     /** Invalidates in a transaction, which stays open until `commit`. */
     begin(kind, id, options) {
@@ -74,7 +74,7 @@ export function createCaches(app, cacheOptions) {
     commit: () => commit(),
     flushes: () => cache.stats().flushes,
     read: (key, loaded) => cache.wrap(key, () => loaded),
-    readMethod: async (name, key, loaded) => (await (users ??= createUsers(cache)))[name](key, loaded),
+    readMethod: (name, key, loaded) => users[name](key, loaded),
     invalidateKey: key => cache.invalidate(key, { confirm: true }),
     fill: (kind, id) => ENTRIES[kind](id).fill(),
     has: (kind, id) => ENTRIES[kind](id).has(),

@@ -6,7 +6,7 @@ import { NestFactory } from '@nestjs/core';
 import { Ctx, EventPattern, Payload } from '@nestjs/microservices';
 import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhRecord, GwyhServer } from 'nestjs-gwyh';
 import { lastValueFrom } from 'rxjs';
-import { cacheModule, createCaches } from './cache.mjs';
+import { cacheModule, cacheProviders, createCaches } from './cache.mjs';
 import { PAYLOADS, trafficData } from './payloads.mjs';
 
 const TRAFFIC_INTERVAL_MS = 20;
@@ -72,12 +72,13 @@ const COMMANDS = {
       : [createController(['traffic', PAYLOAD_PATTERN])];
     if (requests && serves) controllers.push(requests.createController(() => node));
     class AppModule {}
-    Module({ imports: [GwyhModule.forRoot(options), ...(hasCache ? [cacheModule] : [])], controllers })(AppModule);
+    const imports = [GwyhModule.forRoot(options), ...(hasCache ? [cacheModule] : [])];
+    Module({ imports, controllers, providers: hasCache ? cacheProviders(cacheOptions) : [] })(AppModule);
     app = await NestFactory.create(AppModule, { logger: { log() {}, warn, error: warn }, abortOnError: false });
     [node, client, server] = [GwyhNode, GwyhClientProxy, GwyhServer].map(token => app.get(token));
     Object.assign(COMMANDS, requests?.createCommands(client));
     if (hasCache) {
-      const caches = createCaches(app, cacheOptions);
+      const caches = createCaches(app);
       cache = caches.cache;
       Object.assign(COMMANDS, caches.commands);
     }
