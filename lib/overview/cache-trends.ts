@@ -10,6 +10,12 @@ const REPEAT_WINDOW_MS = 900_000;
 /** A tool that has just started knows only totals, so they also count if their mean distance is at most this, ms. */
 const MEAN_REPEAT_MS = 3_600_000;
 
+/** A member that catches up can flush once for each sender. Flushes within this time are one incident, ms. */
+const INCIDENT_MS = 20_000;
+
+/** Where their times are unknown, fewer flushes than this may all belong to one incident. */
+const MIN_UNTIMED_FLUSHES = 10;
+
 /** After this many ms without a flush, a cache has recovered. */
 const RECOVERY_MS = 300_000;
 
@@ -37,6 +43,8 @@ export interface CacheTrend {
   readonly foundAt?: number;
   /** The flushes between two statuses by reason, with the time of the last one. */
   readonly flushes: readonly { readonly at: number; readonly counts: Counts }[];
+  /** The flushes before the first status, by reason. */
+  readonly untimedFlushes: Counts;
 }
 
 /**
@@ -61,6 +69,7 @@ export function followCaches(
       behindSince: status.state === 'behind' ? (known?.behindSince ?? at) : undefined,
       foundAt: (status.findings ?? 0) > (known?.status.findings ?? 0) ? at : known?.foundAt,
       flushes: recordFlushes(known, status, at),
+      untimedFlushes: known?.untimedFlushes ?? status.flushes,
     };
   });
 }
@@ -104,8 +113,25 @@ export function flushesWithin(windowMs: number, trend: CacheTrend, ageMs: number
 export function keepsFlushing(trend: CacheTrend, ageMs: number): boolean {
   const reasons = Object.keys(flushesWithin(RECOVERY_MS, trend, ageMs)).filter(reason => reason !== 'join');
   const seen = flushesWithin(REPEAT_WINDOW_MS, trend, ageMs);
-  const minTotal = Math.max(MIN_EVIDENCE, trend.at / MEAN_REPEAT_MS);
-  return reasons.some(reason => seen[reason] >= MIN_EVIDENCE || trend.status.flushes[reason] >= minTotal);
+  const isFrequent = (total: number, min: number): boolean => total >= Math.max(min, trend.at / MEAN_REPEAT_MS);
+  return reasons.some(reason =>
+    // A freeze flushes once, so each such flush is an incident.
+    reason === 'freeze'
+      ? seen.freeze >= MIN_EVIDENCE || isFrequent(trend.status.flushes.freeze, MIN_EVIDENCE)
+      : countIncidents(reason, trend, ageMs) >= MIN_EVIDENCE ||
+        isFrequent(trend.untimedFlushes[reason], MIN_UNTIMED_FLUSHES),
+  );
+}
+
+function countIncidents(reason: string, trend: CacheTrend, ageMs: number): number {
+  let incidents = 0;
+  let nextAt = trend.at + ageMs - REPEAT_WINDOW_MS;
+  for (const { at, counts } of trend.flushes) {
+    if (at < nextAt || !Object.hasOwn(counts, reason)) continue;
+    incidents++;
+    nextAt = at + INCIDENT_MS;
+  }
+  return incidents;
 }
 
 export function hasRecentFinding({ at, foundAt = -Infinity }: CacheTrend, ageMs: number): boolean {
