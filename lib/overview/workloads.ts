@@ -64,12 +64,19 @@ function consumersOf(
     const names = handler.wildcards ? [...byPattern.keys()].filter(name => handles(handler, name)) : [handler.pattern];
     const streams = names.flatMap(name => byPattern.get(name) ?? []).filter(({ to = service }) => to === service);
     const finished = sum(rows, row => row.succeeded / row.seconds);
-    if (handler.queue !== undefined) return { service, streams, emitted: sum(streams, each => each.emitted), finished };
-    // Outside a group, each replica runs each event, but usually not its own broadcasts.
-    const runsOf = ({ from, to }: Stream): number => rows.length - Number(from === service && to === undefined);
-    const emitted = sum(streams, stream => stream.emitted * runsOf(stream));
-    return { service, streams, emitted: emitted / rows.length, finished: finished / rows.length };
+    const emitted = sum(streams, each => each.emitted);
+    if (handler.queue !== undefined) return { service, streams, emitted, finished };
+    // Outside a group, each replica runs each event.
+    const own = sum(streams, stream => (stream.from === service && stream.to === undefined ? stream.emitted : 0));
+    const runsPerEvent = skipsOwnEvents(rows, emitted, own) ? rows.length - own / emitted : rows.length;
+    return { service, streams, emitted, finished: finished / Math.max(1, runsPerEvent) };
   });
+}
+
+/** A status does not tell of `deliverToSelf: false`. It shows as idle handlers that lack about the service's own events. */
+function skipsOwnEvents(rows: readonly Rates[], emitted: number, own: number): boolean {
+  const lacking = emitted * rows.length - sum(rows, row => row.count / row.seconds);
+  return rows.every(({ backlog }) => backlog === 0) && Math.abs(lacking - own) < own / 2;
 }
 
 /** The rate at which each consumer finishes the events of a stream. Handlers do not tell emitters apart, so it is a share. */

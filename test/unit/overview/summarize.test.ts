@@ -59,10 +59,15 @@ it('the patterns of the cache and the adapters are internal', () => {
   expect(patterns.flatMap(({ pattern, isInternal }) => (isInternal ? pattern : [])).sort()).toEqual(internal);
 });
 
-it('an event that every other replica handles counts once in the workload', () => {
-  const rows = [{ count: 200 }, { direction: 'sent', count: 100, broadcasts: 100 }];
+it.each([
+  ['every replica handles', { count: 300 }, 30],
+  ['every replica but its sender handles', { count: 200 }, 30],
+  ['waits for its handlers', { count: 200, backlog: 100 }, 20],
+  ['fails on every replica', { count: 300, errors: 300 }, 0],
+])('an event that %s counts once in the workload', (_, handled, finishedPerSecond) => {
+  const rows = [handled, { direction: 'sent', count: 100, broadcasts: 100 }];
   const { workload } = serviceOf(...['a', 'b', 'c'].map(id => replica(id, rows)));
-  expect(workload).toEqual({ backlog: 0, emittedPerSecond: 20, finishedPerSecond: 20 });
+  expect(workload).toMatchObject({ emittedPerSecond: 30, finishedPerSecond });
 });
 
 /** Two replicas that emit each pattern to each other. */
