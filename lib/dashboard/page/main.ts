@@ -3,6 +3,7 @@ import { CachesView, describePartition } from './cache-view.js';
 import { byId, setText } from './elements.js';
 import { describeAllMissed } from './missed.js';
 import { NetworkView } from './network-view.js';
+import { Selection } from './selection.js';
 import { drawTotals } from './totals.js';
 import { ServicesView } from './service-view.js';
 
@@ -22,6 +23,13 @@ let snapshot: Snapshot = {
 };
 
 let wasConnected = false;
+
+const internalBox = byId<HTMLInputElement>('internal');
+const showsInternal = new Selection<boolean>('internal');
+internalBox.checked = showsInternal.value ?? false;
+internalBox.addEventListener('change', () => {
+  showsInternal.value = internalBox.checked;
+});
 
 /** Opens on the view with the application's buttons, if it has any and the address names no view. */
 function chooseFirstView(): void {
@@ -51,7 +59,7 @@ function keepingFocus(change: () => void): void {
 }
 
 async function refresh(): Promise<void> {
-  const internal = byId<HTMLInputElement>('internal').checked ? 'shown' : 'hidden';
+  const internal = internalBox.checked ? 'shown' : 'hidden';
   try {
     const response = await fetch(`snapshot?internal=${internal}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     // Another dashboard has been started on this port.

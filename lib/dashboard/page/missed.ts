@@ -17,10 +17,10 @@ export function describeMissed({ name, missed, lastMissed }: MemberView): string
   return `${summary}, last at ${formatTime(lastMissed.at)}: ${CAUSES[lastMissed.reason] ?? lastMissed.reason}.`;
 }
 
-/** Explains the cluster's count by the member that missed events last. */
+/** Names the member that missed events last. Empty once none has for some seconds. */
 export function describeAllMissed(members: readonly MemberView[]): string {
   const [latest, ...others] = members
-    .filter(({ isVisitor, missed }) => !isVisitor && missed)
+    .filter(({ isVisitor, isMissingEvents }) => !isVisitor && isMissingEvents)
     .sort((a, b) => (b.lastMissed?.at ?? 0) - (a.lastMissed?.at ?? 0));
   if (latest === undefined) return '';
   const more = others.length > 0 ? ` ${plural(others.length, 'other member')} missed events too.` : '';

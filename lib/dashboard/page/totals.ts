@@ -22,6 +22,9 @@ export function drawTotals({ members: all, services, deliveries }: Snapshot, vie
     return { text: formatNumber(services.some(service => service.sent) ? total : undefined) };
   };
   const givenUp = deliveries.flatMap(each => Object.values(each.givenUp)).reduce((sum, count) => sum + count, 0);
+  // These two counts never fall, so they stand out only while they grow.
+  const isLosing = services.some(({ problems }) => problems.some(({ text }) => text.startsWith('loses ')));
+  const isMissing = members.some(({ isMissingEvents }) => isMissingEvents);
   const totals: Total[] = [
     ['up', 'Up', sumOf(member => markOf(member) === 'up')],
     // A member that does not answer can stay `up` for long, if nobody is left to report its failure.
@@ -33,8 +36,8 @@ export function drawTotals({ members: all, services, deliveries }: Snapshot, vie
     ['received', 'Received/s', sumOf(member => member.receivedPerSecond), 'network'],
     ['within-zones', 'Within zones/s', sumOf(member => member.sameZoneBytes, formatBytes), 'network'],
     ['across-zones', 'Across zones/s', sumOf(member => member.crossZoneBytes, formatBytes), 'network'],
-    ['given-up', 'Given up', { text: formatNumber(givenUp), isRaised: givenUp > 0 }, 'services'],
-    ['missed', 'Missed', sumOf(member => member.missed)],
+    ['given-up', 'Given up', { text: formatNumber(givenUp), isRaised: givenUp > 0 && isLosing }, 'services'],
+    ['missed', 'Missed', { ...sumOf(member => member.missed), isRaised: isMissing }],
   ];
   syncChildren(byId('totals'), 'div', Object.keys(totals)).forEach((item, i) => {
     const [id, label, { text, isRaised = false }, onlyIn = view] = totals[i];

@@ -61,6 +61,12 @@ it('answers nothing without its token, which differs with each start', async () 
   expect(run).not.toHaveBeenCalled();
 });
 
+it('adds the final slash, but only to the right token', async () => {
+  const bare = dashboard.url.slice(0, -1);
+  expect(await fetch(bare)).toMatchObject({ status: 200, url: dashboard.url });
+  for (const wrong of [bare.slice(0, -1), `${bare}0`]) expect((await fetch(wrong)).status).toBe(403);
+});
+
 it('names the fix for a port in use', async () => {
   await expect(startDashboard(node, { port: Number(new URL(dashboard.url).port) })).rejects.toThrow(/another port/);
 });

@@ -104,9 +104,13 @@ it('the totals of the network add up the members, without visitors', async () =>
     Missed: '0',
   });
   expect(attributes('#suspect.raised, #down.raised, #missed.raised', 'id')).toEqual(['suspect']);
-  await page.show({ members: [member('a', { missed: 4 }), member('b'), member('c', { state: 'down' })] });
+  await page.show({
+    members: [member('a', { missed: 4, isMissingEvents: true }), member('b'), member('c', { state: 'down' })],
+  });
   expect(totals()).toMatchObject({ Down: '1', 'Emitted/s': '–', Missed: '≥ 4' });
   expect(attributes('#suspect.raised, #down.raised, #missed.raised', 'id')).toEqual(['down', 'missed']);
+  await page.show({ members: [member('a', { missed: 4 })] });
+  expect([text('#missed'), find('#missed').className]).toEqual(['4', '']);
   await page.show({ members: [member('a', { problem: 'no answer' })] });
   expect(totals()).toMatchObject({ Up: '0', Suspect: '1' });
   await page.show({});
@@ -130,14 +134,17 @@ it('the totals of the services count each message at its sender', async () => {
     row('event', 'sent', 7),
     row('event', 'sent'),
   ];
+  const deliveries = [delivery({ givenUp: { expired: 1, failed: 2 } }), delivery({ givenUp: { failed: 8 } })];
   await page.show({
     services: [
-      service('shop', { patterns, sent: figures() }),
+      service('shop', { patterns, sent: figures(), problems: [{ level: 'fail', text: 'loses a (failed)' }] }),
       service('bank', { patterns: [row('event', 'handled', 50)] }),
     ],
-    deliveries: [delivery({ givenUp: { expired: 1, failed: 2 } }), delivery({ givenUp: { failed: 8 } })],
+    deliveries,
   });
   const members = { Up: '0', Suspect: '0', Down: '0', Missed: '0' };
   expect(totals()).toEqual({ ...members, 'Requests/s': '5', 'Events/s': '7', 'Given up': '11' });
   expect(attributes('#totals .raised', 'id')).toEqual(['given-up']);
+  await page.show({ services: [service('shop')], deliveries });
+  expect([text('#given-up'), find('#given-up').className]).toEqual(['11', '']);
 });

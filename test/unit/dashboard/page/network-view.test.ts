@@ -156,11 +156,14 @@ it('says what a member has missed, and when', async () => {
   const page = await open([member('a', { missed: 0 })]);
   expect(texts('#missed-events, #member-missed')).toEqual(['', '']);
   const lastMissed = { reason: 'lost', at: 1e12 };
-  await page.show({ members: [member('a', { missed: 1 }), member('b', { missed: 11, lastMissed })] });
+  const members = [member('a', { missed: 1 }), member('b', { missed: 11, lastMissed })];
+  await page.show({ members: members.map(each => ({ ...each, isMissingEvents: true })) });
   expect(texts('#missed-events, #member-missed')).toEqual([
     `Missed: b was told 11 times that it had missed events, last at ${new Date(1e12).toLocaleString()}: they did not arrive. 1 other member missed events too.`,
     'a was told once that it had missed events. Its log says when and why.',
   ]);
+  await page.show({ members });
+  expect(texts('#missed-events, #member-missed')).toEqual(['', expect.stringContaining('a was told once')]);
 });
 
 const describeAll = elements =>
