@@ -50,9 +50,9 @@ export function describePartition(
   if (!states.some(each => each?.state === 'partitioned')) return undefined;
   const lost = [...new Set(states.flatMap(each => each?.lostAddresses ?? []))];
   if (lost.length === 0) {
-    return 'Caches are partitioned: a member or seed does not answer, or has returned within the last 15 s. Try again shortly.';
+    return 'Caches may miss invalidations: a member or seed does not answer, or has returned within the last 15 s. Try again shortly.';
   }
-  return `Caches are partitioned. Crashed or cut off: ${list(lost)}. If an instance runs there, run "nestjs-gwyh doctor" in its shell.`;
+  return `Caches may miss invalidations. Crashed or cut off: ${list(lost)}. If an instance runs there, run "nestjs-gwyh doctor" in its shell.`;
 }
 
 export function warnOfOtherNamespaces(name: CacheName, reports: readonly CacheReport[]): void {

@@ -102,7 +102,8 @@ export class MissedNotifier {
   addLateJoin(apartMs: number, channels: readonly string[]): void {
     this.logger.warn(
       'GWYH_EVENT_MISSED',
-      `Missed events: this instance ran beside others for ${Math.round(apartMs / 1_000)} s before it joined them. ` +
+      `Missed events: this instance took ${Math.round(apartMs / 1_000)} s to find the other running instances, ` +
+        'and did not receive their events in that time. ' +
         'If the log also reports CPU starvation, give the instances more CPU. Otherwise check "peers" ' +
         '(GWYH_PEERS), DNS and the firewall.',
     );

@@ -151,7 +151,7 @@ describe.each(INCIDENTS)('four minutes after $incident', ({ discoveries, cause }
     const normal = await shop.countLoads('before');
     await cause(shop);
     await shop.pass(4 * MINUTE);
-    expect(shop.cluster.warnings).toContainEqual(expect.stringContaining('is partitioned'));
+    expect(shop.cluster.warnings).toContainEqual(expect.stringContaining('may miss invalidations'));
     expect(await shop.countLoads('after')).toBe(normal);
   });
 });
@@ -218,11 +218,10 @@ it('each open cache logs the beginning of a partition with the missing member, a
   await new GwyhCache(node).wrap('price', () => 1);
   await shop.pass(MINUTE);
   const missing = `Missing: "shop" on "${victim.host}" (${victim.host}:6969).`;
+  const problem = `GwyhCache may miss invalidations, because an instance has crashed or is unreachable (state "partitioned").`;
   expect(lines).toEqual([
-    expect.stringContaining(
-      `warn: GwyhCache is partitioned, so entries expire after at most 10000 ms ("partitionTtlMs"). ${missing}`,
-    ),
-    `log: GwyhCache is partitioned, and may miss invalidations. ${missing}`,
-    ...Array(2).fill('log: GwyhCache is no longer partitioned.'),
+    expect.stringContaining(`warn: ${problem} ${missing} Entries now expire after at most 10000 ms`),
+    `log: ${problem} ${missing}`,
+    ...Array(2).fill('log: GwyhCache no longer waits for a missing instance (state "partitioned" has ended).'),
   ]);
 });

@@ -567,7 +567,7 @@ describe('with members that are silent', () => {
       stdout: ['Found the key "a" on 0 of 2 instances.'],
       stderr: [
         `warning: shop on ${shops[0].host} (10.0.0.1:6969) did not answer, and may hold it too.`,
-        expect.stringMatching(/^warning: Caches are partitioned/),
+        expect.stringMatching(/^warning: Caches may miss invalidations/),
       ],
     });
   });
@@ -583,7 +583,7 @@ describe('with members that are silent', () => {
     const { code, stdout, stderr } = await run('cache invalidate a --json');
     expect([code, JSON.parse(stdout[0])]).toMatchObject([1, { name: 'a', ok: false, confirmed: 2, held: 2 }]);
     expect(stderr).toEqual(
-      [/--namespace "eu"/, /^error: Caches are partitioned/, /so repeat the command/].map(each =>
+      [/--namespace "eu"/, /^error: Caches may miss invalidations/, /so repeat the command/].map(each =>
         expect.stringMatching(each),
       ),
     );
@@ -608,7 +608,10 @@ describe('with members that are silent', () => {
       { STATE: 'no answer', UNSHARED: '-' },
     ]);
     expect(cellsOf(stdout[0]).slice(-4)).toEqual(['LAST FLUSH', 'UNCACHED', 'FETCHES', 'UNSHARED']);
-    expect([stderr, checks.mock.calls]).toEqual([[expect.stringMatching(/^warning: Caches are partitioned/)], []]);
+    expect([stderr, checks.mock.calls]).toEqual([
+      [expect.stringMatching(/^warning: Caches may miss invalidations/)],
+      [],
+    ]);
   });
 
   it('services blames a silent replica, but not one that leaves during the window', async () => {

@@ -148,7 +148,7 @@ it.each([
   [
     'a partitioned cache',
     { state: 'partitioned', lostAddresses: ['c'] },
-    [expect.stringMatching(/^warn: Caches are partitioned. Crashed or cut off: c\./)],
+    [expect.stringMatching(/^warn: Caches may miss invalidations. Crashed or cut off: c\./)],
   ],
   [
     'a cache that keeps flushing',

@@ -39,7 +39,7 @@ it('a single instance and one without a service are named as such', () => {
 });
 
 it.each([
-  [[], /^Caches are partitioned: a member or seed does not answer/],
+  [[], /^Caches may miss invalidations: a member or seed does not answer/],
   [['a', 'b'], /Crashed or cut off: a, b\. /],
 ])('a partition with the lost addresses %j names each once', (lostAddresses, message) => {
   const cut = { state: 'partitioned', lostAddresses };

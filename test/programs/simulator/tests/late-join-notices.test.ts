@@ -1,10 +1,12 @@
 import { expect, it } from 'vitest';
 import { LateJoinNotices } from '../compare/generated/late-join-notices.js';
 
-const LINE = 'Missed events: this instance ran beside others for 6 s before it joined them.';
+const LINE = 'Missed events: this instance took 6 s to find the other running instances';
+const RELEASED_LINE = 'Missed events: this instance ran beside others for 6 s before it joined them.';
 
 it.each([
   [1, 'missed after a late join', [6_000], [6_500], [LINE]],
+  [1, 'the same in 0.16.0', [6_000], [6_500], [RELEASED_LINE]],
   [1, 'a notice that is repeated', [6_000], [6_500, 7_500], [LINE, LINE]],
   [0, 'a timely join', [4_000], [4_500], [LINE]],
   [0, 'a second join', [100, 6_000], [6_500], [LINE]],

@@ -73,12 +73,12 @@ it('a partition is a warning only with partitionTtlMs, and its end is none', asy
   await caches[1].disconnect();
   clock.heal();
   await cluster.pass(60_000, 1_000);
-  const lines = [warnings, logs].map(list => list.filter(line => /is (no longer )?partitioned/.test(line)));
+  const lines = [warnings, logs].map(list => list.filter(line => line.includes('state "partitioned"')));
   expect(lines).toEqual([
-    [expect.stringMatching(/^GwyhCache .* 500 ms .*"shop".* This is expected.*GWYH_CACHE_PARTITIONED/)],
+    [expect.stringMatching(/^GwyhCache .*"shop".* 500 ms .* If this lasts.*GWYH_CACHE_PARTITIONED/)],
     [
-      expect.stringMatching(/^GwyhKeyvStore is partitioned.*"shop"/),
-      expect.stringMatching(/^GwyhCache is no longer partitioned/),
+      expect.stringMatching(/^GwyhKeyvStore may miss invalidations.*"shop"/),
+      expect.stringMatching(/^GwyhCache no longer waits/),
     ],
   ]);
 });

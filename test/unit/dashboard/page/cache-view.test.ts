@@ -115,8 +115,12 @@ it('every view announces a partition, and names up to three lost members once ea
     return text('#partition');
   };
   expect(await announcementOf([])).toBe(
-    'Caches are partitioned. A member or seed does not answer, or has just returned.',
+    'Caches may miss invalidations. A member or seed does not answer, or has just returned.',
   );
-  expect(await announcementOf(['x', 'y'], ['y', 'z'])).toBe('Caches are partitioned. Crashed or cut off: x, y, z.');
-  expect(await announcementOf([...'vwxyz'])).toBe('Caches are partitioned. Crashed or cut off: v, w, x and 2 more.');
+  expect(await announcementOf(['x', 'y'], ['y', 'z'])).toBe(
+    'Caches may miss invalidations. Crashed or cut off: x, y, z.',
+  );
+  expect(await announcementOf([...'vwxyz'])).toBe(
+    'Caches may miss invalidations. Crashed or cut off: v, w, x and 2 more.',
+  );
 });

@@ -95,7 +95,7 @@ describe('a notification', () => {
     notifier.addLateJoin(7_600, ['chat']);
     notifier.reportPending();
     expect([heard, notifier.affects('chat'), notifier.affects('cache')]).toEqual([[{ reason: 'lost' }], true, false]);
-    expect(lines).toEqual([expect.stringContaining('ran beside others for 8 s')]);
+    expect(lines).toEqual([expect.stringContaining('took 8 s to find')]);
   });
 });
 

@@ -2,7 +2,8 @@
 const LATE_MS = 5_000;
 /** The notice waits half a second for tags, and up to a second after an earlier `missed`. */
 const NOTICE_MS = 2_000;
-const LOG_LINE = /^Missed events: this instance ran beside others/;
+/** The second wording is that of 0.16.0, which the comparison runs too. */
+const LOG_LINE = /^Missed events: this instance (took \d+ s to find|ran beside others)/;
 
 /** Counts the notices of a late first join. Each is one `missed` and one warning, which the manual promises. */
 export class LateJoinNotices {
