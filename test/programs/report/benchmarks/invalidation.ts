@@ -37,8 +37,7 @@ export const invalidation: Section<InvalidationResult> = {
 address, an MTU of 1,500 and no delay. Redis is version ${redisVersion}, and is not encrypted. After ${warmUpSeconds} s of warm-up, runs
 of ${seconds} s follow each other in the same processes.`,
       `Latency is the time from the call until the last replica has dropped the key. CPU, bytes and packets are per invalidation, for
-all replicas and Redis, and include heartbeats and headers. An invalidation is lost if any replica has missed it. Ratios are
-taken within each run.`,
+all replicas and Redis, and include heartbeats and headers. An invalidation is lost if any replica has missed it.`,
       markdownTable(INVALIDATION_HEAD, invalidationCells(results)),
       `On a real network, an invalidation takes one hop, where a broker takes two. In the next table, Redis and each of ${DELAYED_REPLICAS}
 replicas have a namespace of their own. A router process between them holds every packet for at least ${DELAY_MS} ms.`,

@@ -24,7 +24,7 @@ const SECTIONS: readonly Section<unknown>[] = [
 const INTRODUCTION = `# Benchmarks
 
 All processes of a benchmark share one machine and its cores, so compare figures only within a table. A cell such as
-"12 (9 to 30)" gives the median and the range over the runs.
+"12 (9 to 30)" gives the median and the range over the runs. Ratios are taken within each run.
 To repeat a benchmark, run its command in a clone of the repository. Most need Linux and root.`;
 
 export function benchmarksPage(saved: SavedRuns): string {

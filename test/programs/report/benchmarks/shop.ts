@@ -31,13 +31,15 @@ No entry expires.`,
 A run has ${turns} turns of each, and all runs use the same processes. Redis ${versions.redis} and gwyh use loopback. PostgreSQL ${versions.postgres}
 uses a Unix socket, without \`fsync\` or an ORM, so a load is cheaper than in most applications.`,
       `CPU is that of the replicas, PostgreSQL and Redis during the contender's turns. A load is a query for a product's rows. A read is stale
-if it misses a write that was answered before the read was sent; that column is the total. Ratios are taken within each run.`,
+if it misses a write that was answered before the read was sent; that column is the total.`,
       ...runsByNode(results).map(({ node, runs }) =>
         markdownTable(
           [`${node}, ${runs.length === 1 ? 'one run' : `${runs.length} runs`}`, ...SHOP_COLUMNS],
           shopCells(runs),
         ),
       ),
+      `By default, each replica loads a value for itself, so the database gets more loads than with Redis.
+With [\`distribute\`](../guides/cache-distribute.md), the replicas share a load instead, for more CPU and a higher p99.`,
     ];
   },
 };
