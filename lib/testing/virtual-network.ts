@@ -70,6 +70,8 @@ export class VirtualNetwork implements DatagramNetwork {
   private readonly turnEnds: (() => void)[] = [];
   private readonly hosts = new Hosts();
   private readonly islands = new Map<string, number>();
+  /** Calls of `runUntil()` and `until()` that have not ended. */
+  private runs = 0;
   private time = 0;
   private nextHost = 1;
   private nextPort = FIRST_FREE_PORT;
@@ -131,6 +133,11 @@ export class VirtualNetwork implements DatagramNetwork {
 
   endOfTurn(callback: () => void): void {
     this.turnEnds.push(callback);
+  }
+
+  /** @internal */
+  get isPaused(): boolean {
+    return this.runs === 0;
   }
 
   // Test controls
@@ -267,16 +274,21 @@ export class VirtualNetwork implements DatagramNetwork {
   /** Like `run()`, but stops when `condition` holds or after `timeoutMs`. Resolves to whether it holds. */
   async runUntil(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     const until = this.time + timeoutMs;
-    await settle();
-    while (!condition()) {
-      if (this.deadline() > until) {
-        this.time = until;
-        return condition();
-      }
-      this.step();
+    this.runs++;
+    try {
       await settle();
+      while (!condition()) {
+        if (this.deadline() > until) {
+          this.time = until;
+          return condition();
+        }
+        this.step();
+        await settle();
+      }
+      return true;
+    } finally {
+      this.runs--;
     }
-    return true;
   }
 
   /**
@@ -298,7 +310,9 @@ export class VirtualNetwork implements DatagramNetwork {
             'Check that the nodes can reach each other, or pass a longer timeout to until().',
         );
       }
+      this.runs++;
       await new Promise(resolve => void setTimeout(resolve, 1));
+      this.runs--;
     }
     return promise;
   }

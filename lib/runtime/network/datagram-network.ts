@@ -100,6 +100,12 @@ export interface DatagramNetwork {
   endOfTurn(callback: () => void): void;
   /** Calls back after pending promise callbacks have run, before any further input. Omitted in virtual time. */
   afterReactions?(callback: () => void): void;
+  /**
+   * Whether a test has stopped the clock, so that no datagram arrives and no timer fires. Omitted in real time.
+   *
+   * @internal
+   */
+  readonly isPaused?: boolean;
   /** Fills a buffer with random bytes. On a real network they must be cryptographically secure. */
   readonly random: RandomFill;
 }
