@@ -3,7 +3,7 @@
 // With --lint, only inspects the tarball.
 //
 //   npm run test:system -- package [--lint | --matrix]
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -16,6 +16,7 @@ import { checkJest, createStockApplication } from './stock-application.mjs';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
+const guide = readFileSync(join(ROOT, 'docs/guides/installation.md'), 'utf8');
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const { name, exports, devDependencies: own } = manifest;
 
@@ -63,6 +64,8 @@ try {
 
 async function checkApplications(tarball) {
   const example = readExample();
+  console.log('npm 12 with --strict-allow-scripts: tarball');
+  await checkStrictInstall('strict', tarball);
   if (values.matrix) await checkMatrix(tarball, example);
 
   console.log('"nest new" of Nest 11: npm, tarball');
@@ -80,10 +83,11 @@ async function checkMatrix(tarball, example) {
   const common = { name, own, example, source: `file:${tarball}` };
   const [modern, oldest] = ['modern', 'oldest'].map(folder => join(temporary, folder));
 
+  console.log('The same with a git URL');
+  await checkStrictInstall('strict-git', gitUrl, '--allow-git=root');
+
   console.log('The newest peers, ES modules: pnpm, tarball');
-  const [, settings] = /```yaml\n(allowBuilds:.*?)```/s.exec(
-    readFileSync(join(ROOT, 'docs/guides/installation.md'), 'utf8'),
-  );
+  const [, settings] = /```yaml\n(allowBuilds:.*?)```/s.exec(guide);
   // The last line is for the GraphQL server of the adapters' check.
   const workspace = `${settings.replace(/git\+file:[^"]+/, gitUrl)}  "@apollo/protobufjs": false\n`;
   const installAsDocumented = (directory, packages) => {
@@ -117,6 +121,16 @@ async function checkMatrix(tarball, example) {
   await check(oldest);
   await checkEntryPoints(oldest, WITH_PEERS);
   await checkAdapters(oldest, install, 11, own);
+}
+
+async function checkStrictInstall(folder, ...parameters) {
+  const directory = join(temporary, folder);
+  const npm = (...args) => npx(directory, 'npm@12.2.3', ...args);
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'package.json'), '{ "private": true }');
+  await npm(.../^npm (pkg set allowScripts.*)$/m.exec(guide)[1].split(' '));
+  await npm('install', '--strict-allow-scripts', '--no-audit', ...parameters, ...readPackages('12'));
+  await checkEntryPoints(directory, ENTRY_POINTS);
 }
 
 async function check(directory, socket = DEFAULT_SOCKET) {

@@ -28,7 +28,7 @@ function canReach(page: string, target: string) {
   return isInRepository ? existsSync(join(ROOT, target)) : packed.has(target);
 }
 
-/** Packs a copy without scripts, so that no version of npm runs "prepare" and replaces the build under other tests. */
+/** Packs a copy without scripts, so that npm does not replace the build under other tests. */
 function listPackedDocuments() {
   const cwd = mkdtempSync(join(tmpdir(), 'gwyh-links-'));
   try {
