@@ -109,7 +109,8 @@ export interface GwyhNodeOptions {
 
 /**
  * Returns the current seeds as `host:port`. Called whenever names are resolved. If it fails, the previous seeds stay in
- * use. The signal aborts after 30 s, or when the node closes.
+ * use. The signal aborts after 30 s, or when the node closes. `GwyhModule` runs lifecycle hooks that are properties of
+ * the function, so its `onModuleDestroy()` can remove the instance from a registry.
  */
 export type GwyhPeersFunction = (signal: AbortSignal) => readonly string[] | Promise<readonly string[]>;
 
