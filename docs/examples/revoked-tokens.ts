@@ -1,28 +1,29 @@
-// CREATE TABLE revoked_tokens (id text PRIMARY KEY, expires_at timestamptz NOT NULL);
-// CREATE INDEX ON revoked_tokens (expires_at);
-import { Injectable } from '@nestjs/common';
-import { GwyhCache } from 'nestjs-gwyh/cache';
-import { Database } from './database'; // add .js in an ES module project
+import { Injectable, Logger } from '@nestjs/common';
+import { GwyhCache, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
+import { DurableValues } from './durable-values'; // add .js in an ES module project
 
 @Injectable()
 export class RevokedTokens {
   constructor(
-    private readonly db: Database,
+    private readonly values: DurableValues,
     private readonly cache: GwyhCache,
   ) {}
 
   has(id: string): Promise<boolean> {
-    return this.cache.wrap(`revoked:${id}`, async () => {
-      const { rows } = await this.db.query('SELECT FROM revoked_tokens WHERE id = $1', [id]);
-      // Not null: any write method that fails can drop the cached nulls.
-      return rows.length > 0;
-    });
+    // Cache false rather than null: any write method that fails can drop the cached nulls.
+    return this.cache.wrap(`revoked:${id}`, async () => (await this.values.get(`revoked:${id}`)) !== null);
   }
 
-  /** Resolves when every live instance refuses the token. It is safe to call again after an error. */
+  /** Resolves when every instance refuses the token, or after a second if one does not answer. */
   async add(id: string, tokenExpiresAt: Date) {
-    await this.db.query('DELETE FROM revoked_tokens WHERE expires_at < now()');
-    await this.db.query('INSERT INTO revoked_tokens VALUES ($1, $2) ON CONFLICT DO NOTHING', [id, tokenExpiresAt]);
-    await this.cache.invalidate(`revoked:${id}`, { confirm: true });
+    // The extra minute covers instances whose clock is behind.
+    await this.values.set(`revoked:${id}`, '', tokenExpiresAt.getTime() - Date.now() + 60_000);
+    try {
+      await this.cache.invalidate(`revoked:${id}`, { confirm: true, timeoutMs: 1_000 });
+    } catch (error) {
+      if (!(error instanceof GwyhUnconfirmedError)) throw error;
+      // The revocation is stored. The silent instance has crashed, or gets the invalidation when it is back.
+      Logger.warn(error.message, RevokedTokens.name);
+    }
   }
 }

@@ -1,67 +1,55 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
 import { Pool } from 'pg';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { asEsModule, fileNameOf, parseMarkdown, ROOT, withLinkedExamples } from '../../repository/docs/pages.js';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ROOT } from '../../repository/docs/pages.js';
 import { freePorts } from '../../support/processes/free-ports.js';
-import { transpile } from '../../support/transpile.js';
 import { startPostgres } from '../../system/orm/postgres.mjs';
+import { startRedis } from '../e2e/fixtures/redis-server.js';
+import { testDurableValues } from './durable-values-suite.js';
+import { installRecipes } from './install-recipes.js';
 
-const PAGE = join('docs', 'guides', 'redis.md');
 const WAIT = { timeout: 40_000, interval: 50 };
 
 const children = [];
 let folder, postgres, databaseUrl, pool, replicas;
 
-/** Compiles the page's files into the folder, and returns the SQL in their first lines. */
-async function installRecipes() {
-  const nodes = withLinkedExamples(PAGE, await parseMarkdown(readFileSync(join(ROOT, PAGE), 'utf8')));
-  const files = nodes.filter(({ meta }) => fileNameOf(meta));
-  for (const { meta, value } of files) {
-    const name = join(folder, fileNameOf(meta));
-    // On a busy machine, a minute's block could end during the test.
-    writeFileSync(`${name}.ts`, asEsModule(value).replace('ttl: 60_000', 'ttl: 600_000'));
-    transpile(`${name}.ts`, `${name}.js`);
-  }
-  copyFileSync(join(import.meta.dirname, 'redis-recipes-app.mjs'), join(folder, 'main.js'));
-  return files.flatMap(({ value }) => value.match(/(?<=^\/\/ )CREATE .*/gm) ?? []).join('\n');
-}
-
-async function startReplica(port, settings) {
-  const env = { DATABASE_URL: databaseUrl, GWYH_KEYS: `hex:${'5e0c91d7'.repeat(8)}`, ...settings };
-  const child = fork(join(folder, 'main.js'), [`127.0.0.1:${port}`], { env, execArgv: [] });
+async function startReplica(port) {
+  const address = `127.0.0.1:${port}`;
+  const env = { DATABASE_URL: databaseUrl, GWYH_KEYS: `hex:${'5e0c91d7'.repeat(8)}` };
+  const child = fork(join(folder, 'main.js'), [address], { env, execArgv: [] });
   children.push(child);
   const exit = once(child, 'exit');
   const answer = async () => (await Promise.race([once(child, 'message'), exit]))[0] ?? {};
   const { url } = await answer();
   return {
+    address,
     status: async () => (await fetch(url)).status,
     call: async (...call) => child.send(call) && (await answer()).result,
-    kill: () => child.kill('SIGKILL') && exit,
+    kill: (signal = 'SIGKILL') => child.kill(signal) && exit,
   };
 }
 
 /** The replicas get new ports, and can find each other only through the table. */
-async function startReplicas(count, settings = {}) {
-  const started = await Promise.all((await freePorts(count)).map(port => startReplica(port, settings)));
+async function startReplicas(count) {
+  const started = await Promise.all((await freePorts(count)).map(startReplica));
   for (const each of started) await vi.waitUntil(async () => (await each.call('members')) >= 2, WAIT);
   return started;
 }
 
 const callAll = (...call) => Promise.all(replicas.map(each => each.call(...call)));
 
-async function runsOf(kind) {
-  const { rows } = await pool.query('SELECT value FROM runs WHERE kind = $1 ORDER BY value', [kind]);
-  return rows.map(({ value }) => value);
-}
+const readPeers = async () => (await pool.query('SELECT address FROM peers')).rows.map(row => row.address);
+const readTicks = async () => (await pool.query('SELECT tick FROM runs')).rows.map(({ tick }) => tick);
 
 async function expectTicksOnce() {
-  const before = (await runsOf('tick')).length;
-  await expect.poll(async () => (await runsOf('tick')).length, WAIT).toBeGreaterThan(before);
-  const ticks = await runsOf('tick');
+  const before = (await readTicks()).length;
+  await expect.poll(async () => (await readTicks()).length, WAIT).toBeGreaterThan(before);
+  const ticks = await readTicks();
   expect(ticks).toEqual([...new Set(ticks)]);
 }
 
@@ -71,8 +59,10 @@ beforeAll(async () => {
   postgres = await startPostgres();
   databaseUrl = `postgres://postgres@/postgres?host=${postgres.host}`;
   pool = new Pool({ connectionString: databaseUrl });
-  await pool.query(`${await installRecipes()} CREATE TABLE runs (kind text, value text);`);
-  replicas = await startReplicas(3, { MAILER_HANGS: 'true' });
+  const tables = await installRecipes(folder);
+  copyFileSync(join(import.meta.dirname, 'redis-recipes-app.mjs'), join(folder, 'main.js'));
+  await pool.query(`${tables} CREATE TABLE runs (tick bigint);`);
+  replicas = await startReplicas(3);
 });
 
 afterAll(async () => {
@@ -99,17 +89,9 @@ describe('three replicas', () => {
     expect(await callAll('isRevoked', 'stolen')).toEqual([true, true, true]);
   });
 
-  it('accept a code once, and neither after five wrong attempts nor after it has expired', async () => {
+  it('accept a code once', async () => {
     const code = await replicas[0].call('issue', 'ann');
     expect((await callAll('redeem', 'ann', code)).toSorted()).toEqual([false, false, true]);
-
-    const guessed = await replicas[1].call('issue', 'ann');
-    for (let i = 0; i < 5; i++) expect(await replicas[i % 3].call('redeem', 'ann', 'wrong')).toBe(false);
-    expect(await replicas[0].call('redeem', 'ann', guessed)).toBe(false);
-
-    const expired = await replicas[2].call('issue', 'ann');
-    await pool.query('UPDATE one_time_codes SET expires_at = now()');
-    expect(await replicas[0].call('redeem', 'ann', expired)).toBe(false);
   });
 
   it('run each cron tick once', expectTicksOnce);
@@ -118,7 +100,9 @@ describe('three replicas', () => {
 describe('after a kill, the replacement', () => {
   beforeAll(async () => {
     await replicas[0].kill();
-    [replicas[0]] = await startReplicas(1, { MAILER_HANGS: 'true' });
+    // An error would end this replica.
+    await replicas[1].call('revoke', 'late');
+    [replicas[0]] = await startReplicas(1);
   });
 
   // Counting alone, it would admit all these attempts.
@@ -126,6 +110,9 @@ describe('after a kill, the replacement', () => {
     await expect.poll(() => replicas[0].status(), { timeout: 4_500, interval: 500 }).toBe(429);
   });
   it('refuses the token', async () => expect(await replicas[0].call('isRevoked', 'stolen')).toBe(true));
+  it('refuses one that was revoked just after the kill, as the others do', async () => {
+    expect(await callAll('isRevoked', 'late')).toEqual([true, true, true]);
+  });
   it('runs no tick twice', expectTicksOnce);
 });
 
@@ -135,8 +122,6 @@ describe('after a kill of all, the new replicas', () => {
   beforeAll(async () => {
     [used, unused] = [await replicas[0].call('issue', 'bob'), await replicas[1].call('issue', 'eve')];
     await replicas[2].call('redeem', 'bob', used);
-    for (const to of 'abcde') await replicas[0].call('mail', to);
-    await vi.waitUntil(async () => (await runsOf('started')).length > 0, WAIT);
     await Promise.all(replicas.map(each => each.kill()));
     replicas = await startReplicas(3);
   });
@@ -152,13 +137,44 @@ describe('after a kill of all, the new replicas', () => {
   });
 
   it('run no tick twice', expectTicksOnce);
+});
 
-  it('finish the waiting jobs, and those of the killed workers', async () => {
-    // Skips the minute in which pg-boss would notice the missing heartbeats.
-    await pool.query(`
-      UPDATE pgboss.job SET heartbeat_on = now() - interval '1 minute' WHERE data->>'to' IN (SELECT value FROM runs WHERE kind = 'started');
-      UPDATE pgboss.queue SET monitor_claim_on = now() - interval '1 hour'`);
-    await replicas[0].call('supervise');
-    await expect.poll(() => runsOf('mail'), WAIT).toEqual([...'abcde']);
+it('a replica that stops gracefully deletes its row', async () => {
+  expect(await readPeers()).toContain(replicas[0].address);
+  await replicas[0].kill('SIGTERM');
+  expect(await readPeers()).not.toContain(replicas[0].address);
+  expect(await readPeers()).toContain(replicas[1].address);
+});
+
+describe('the recipes on pg', () => {
+  const subject = {};
+  beforeAll(async () => {
+    const { DurableValues } = await import(join(folder, 'durable-values.js'));
+    const { OneTimeCodes } = await import(join(folder, 'one-time-codes.js'));
+    const values = new DurableValues(pool);
+    Object.assign(subject, {
+      values,
+      codes: new OneTimeCodes(values),
+      sql: async text => (await pool.query(text)).rows,
+    });
+    return () => values.onModuleDestroy();
+  });
+
+  testDurableValues(subject);
+
+  it('copy the keys with a prefix from Redis, with their lifetimes', async () => {
+    const { copyFromRedis } = await import(join(folder, 'copy-from-redis.js'));
+    const path = await startRedis(onTestFinished);
+    const redis = new Redis(path);
+    onTestFinished(() => redis.disconnect());
+    await Promise.all(Array.from({ length: 1_200 }, (_, i) => redis.set(`[a]:${i}`, i, 'EX', 3_600)));
+    await redis.mset('[a]:visits', 41, 'a:other', 1);
+
+    expect(await copyFromRedis(path, subject.values, '[a]:', 'copy:')).toBe(1_201);
+    expect(await subject.values.increment('copy:visits')).toBe(42);
+    expect(
+      await subject.sql(`SELECT count(*)::int FROM durable_values
+        WHERE name = 'copy:' || value AND expires_at - now() BETWEEN '55 minutes' AND '1 hour'`),
+    ).toEqual([{ count: 1_200 }]);
   });
 });

@@ -27,15 +27,17 @@ export async function startPostgres() {
   if (user) chownSync(host, NOBODY, NOBODY);
   const options = { cwd: host, env: { PATH: process.env.PATH }, ...user };
   execFileSync(join(bin, 'initdb'), ['--no-sync', '--auth=trust', '--username=postgres', '-E', 'UTF8', host], options);
-  const server = spawn(join(bin, 'postgres'), ['-F', '-D', host, '-k', host, '-h', ''], {
-    ...options,
-    stdio: 'ignore',
-  });
-  const exit = once(server, 'exit');
+  let server, exit;
+  async function start() {
+    server = spawn(join(bin, 'postgres'), ['-F', '-D', host, '-k', host, '-h', ''], { ...options, stdio: 'ignore' });
+    exit = once(server, 'exit');
+    await until(() => spawnSync(join(bin, 'pg_isready'), ['-h', host], options).status === 0);
+  }
   process.once('exit', () => {
     server.kill('SIGQUIT');
     rmSync(host, { recursive: true, force: true, maxRetries: 5 });
   });
-  await until(() => spawnSync(join(bin, 'pg_isready'), ['-h', host], options).status === 0);
-  return { host, stop: () => server.kill('SIGQUIT') && exit };
+  await start();
+  // SIGQUIT ends all of its processes without a checkpoint, so the next start recovers as from a crash.
+  return { host, start, stop: () => server.kill('SIGQUIT') && exit };
 }
