@@ -123,8 +123,11 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has found wrong cache entries. Its log names a key.'
       - alert: GwyhCacheFlushing
-        # A join flushes once in the life of an instance.
-        expr: increase(gwyh_cache_flushes_by_reason_total{reason!="join"}[15m]) >= 3
+        # Counts the minutes with a flush, because one incident can cause several. An instance joins only once.
+        expr: |
+          count_over_time(
+            (gwyh_cache_flushes_by_reason_total{reason!="join"} > gwyh_cache_flushes_by_reason_total offset 1m)[15m:1m]
+          ) >= 3
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} keeps flushing its {{ $labels.cache }}: {{ $labels.reason }}.'

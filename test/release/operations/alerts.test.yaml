@@ -165,6 +165,7 @@ tests:
     input_series:
       - { series: 'gwyh_cache_flushes_by_reason_total{job="often",reason="freeze"}', values: '0x19 1 1 2 2 3x30' }
       - { series: 'gwyh_cache_flushes_by_reason_total{job="twice",reason="freeze"}', values: '0x19 1 1 2x32' }
+      - { series: 'gwyh_cache_flushes_by_reason_total{job="catch-up",reason="missed"}', values: '0x19 3 5x33' }
       - { series: 'gwyh_cache_flushes_by_reason_total{job="restarts",reason="join"}', values: '0x19 1 0 1 0 1x30' }
       - { series: 'gwyh_cache_partitioned{job="cut"}', values: '0x19 1x10 0x25' }
       - { series: 'gwyh_cache_partitioned{job="replaced"}', values: '0x23 1x3 0x25' }
