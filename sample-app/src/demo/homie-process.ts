@@ -20,7 +20,7 @@ const ORDINARY = /^\[Nest\].* LOG \[/;
 export class HomieProcess {
   /** How the process ended, once it has: `exit code 1`, or the name of a signal. */
   readonly ended: Promise<string>;
-  /** What the demo last did to it. A process that ends without being `stopped` has crashed. */
+  /** What the demo last did to it, or `stopped` once it has ended by itself. */
   state: 'running' | 'paused' | 'stopped' = 'running';
   private readonly child: ChildProcess;
   private isListening = false;
@@ -37,7 +37,7 @@ export class HomieProcess {
     this.child.stdout!.on('data', this.keepOutput);
     this.child.stderr!.on('data', this.keepOutput);
     this.ended = new Promise(resolve => {
-      this.child.once('error', error => resolve(error.message));
+      this.child.on('error', error => resolve(error.message));
       this.child.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
     });
   }

@@ -53,7 +53,9 @@ export class LiveMap {
     );
 
   private buttons(id: string): ReturnType<DashboardActions> {
-    const homie = this.homies.find(each => each.id === id);
+    // A restarting homie joins before it takes requests, and so before the demo knows its new id.
+    const address = this.node.members().find(member => member.id === id)?.address;
+    const homie = this.homies.find(each => each.id === id || each.address === address);
     if (homie === undefined) return {};
     const { process } = homie;
     const Kill = (): void => process.kill();

@@ -24,9 +24,11 @@ export class Neighbourhood {
   private readonly processes = new Set<HomieProcess>();
   readonly key = `hex:${randomBytes(32).toString('hex')}`;
 
+  /** @param onDeath called when a homie ends without the demo's doing. */
   constructor(
     private readonly catalogueDirectory: string,
     private readonly interruption: Interruption,
+    private readonly onDeath: (error: Error) => void,
   ) {}
 
   /** Resolves when all six take requests; whether they know each other by then is another question. */
@@ -84,12 +86,14 @@ export class Neighbourhood {
     });
     this.processes.add(process);
     const url = await this.unlessInterrupted(process.listening()).catch((error: Error) => {
+      // A process that is merely late would keep the ports that the next restart needs.
+      process.kill();
       throw new Error(`Homie ${name} did not start: ${error.message}. ${process.lastWords}`);
     });
     void process.ended.then(how => {
-      if (process.state !== 'stopped') {
-        this.interruption.because(new Error(`Homie ${name} died (${how}). ${process.lastWords}`));
-      }
+      if (process.state === 'stopped') return;
+      process.state = 'stopped';
+      this.onDeath(new Error(`Homie ${name} died (${how}). ${process.lastWords}`));
     });
     const http = new HomieHttp(name, url, this.interruption.signal);
     const { self } = await http.cluster();

@@ -28,12 +28,17 @@ const RETRY_MS = 60_000;
 export async function runDemo(run: 'once' | 'endlessly'): Promise<number> {
   const catalogueDirectory = await mkdtemp(join(tmpdir(), 'gwyh-demo-'));
   const interruption = new Interruption(() => neighbourhood.kill());
-  const neighbourhood = new Neighbourhood(catalogueDirectory, interruption);
+  // One round needs all six. The endless run is there to be disturbed, so it reports a failure and goes on.
+  const onFailure = (error: Error): void => {
+    if (run === 'once') interruption.because(error);
+    else if (!interruption.signal.aborted) print(`  ${error.message}`);
+  };
+  const neighbourhood = new Neighbourhood(catalogueDirectory, interruption, onFailure);
   try {
-    const homies = await openNeighbourhood(neighbourhood);
+    const homies = await openNeighbourhood(neighbourhood, run === 'once' ? undefined : onFailure);
     return run === 'once'
       ? await oneRound(homies, interruption)
-      : await endlessRounds(neighbourhood, homies, interruption);
+      : await endlessRounds(neighbourhood, homies, interruption, onFailure);
   } catch (error) {
     await delay(HINDSIGHT_MS);
     return explainEnd(interruption.signal.reason ?? error, run);
@@ -44,15 +49,17 @@ export async function runDemo(run: 'once' | 'endlessly'): Promise<number> {
   }
 }
 
-async function openNeighbourhood(neighbourhood: Neighbourhood): Promise<Homie[]> {
+/** @param onFailure gets the error if the homies do not find each other. Without it, this rejects. */
+async function openNeighbourhood(neighbourhood: Neighbourhood, onFailure?: (error: Error) => void): Promise<Homie[]> {
   console.log('Starting six homies in three zones, one process each ...');
   const start = performance.now();
   const homies = await neighbourhood.start();
   print('', ...rosterLines(homies), '');
-  await neighbourhood.ready(homies);
-  const seconds = ((performance.now() - start) / 1_000).toFixed(1);
+  await neighbourhood.ready(homies).then(() => {
+    const seconds = ((performance.now() - start) / 1_000).toFixed(1);
+    print(`Ready after ${seconds} s: each knows the ${homies.length - 1} others.`);
+  }, onFailure);
   print(
-    `Ready after ${seconds} s: each knows the ${homies.length - 1} others.`,
     '',
     'Milliseconds from emit() in the process that changed a product to the handler in the others. All processes of one',
     'machine share the clock this is read from (process.hrtime, on Linux CLOCK_MONOTONIC).',
@@ -77,7 +84,12 @@ async function oneRound(homies: readonly Homie[], { signal }: Interruption): Pro
   return problems.length === 0 ? 0 : 1;
 }
 
-async function endlessRounds(neighbourhood: Neighbourhood, homies: Homie[], { signal }: Interruption): Promise<number> {
+async function endlessRounds(
+  neighbourhood: Neighbourhood,
+  homies: Homie[],
+  { signal }: Interruption,
+  onFailure: (error: Error) => void,
+): Promise<number> {
   const map = new LiveMap(neighbourhood, homies, emitter => takeTurn(homies, homies.indexOf(emitter), signal));
   try {
     const url = await map.open();
@@ -86,10 +98,12 @@ async function endlessRounds(neighbourhood: Neighbourhood, homies: Homie[], { si
         const pages = `${homies[0]!.url} and ${homies.at(-1)!.url}`;
         print('', `Live map: ${url}`, `Live products: ${pages}`, '', ...headLines(homies));
       }
-      await map.exclusively(async () => {
-        if (homies[turn % homies.length]!.process.state !== 'running') return;
-        print(...problemsOf(await takeTurn(homies, turn, signal)).map(problem => `  ${problem}`));
-      });
+      await map
+        .exclusively(async () => {
+          if (homies[turn % homies.length]!.process.state !== 'running') return;
+          print(...problemsOf(await takeTurn(homies, turn, signal)).map(problem => `  ${problem}`));
+        })
+        .catch(onFailure);
       await delay(BETWEEN_CHANGES_MS, undefined, { signal });
     }
   } finally {

@@ -41,9 +41,12 @@ describe('the demo, one round', { timeout: TIMEOUT }, () => {
 });
 
 describe('the demo, endless', { timeout: TIMEOUT }, () => {
-  it('goes on until SIGINT and leaves nothing behind', async () => {
+  it('goes on until SIGINT, also when a homie dies, and leaves nothing behind', async () => {
     const run = new DemoRun([]);
     await run.shows(FIRST_CHANGE);
+    process.kill(run.pidOf('oak'), 'SIGKILL');
+    await run.shows('Homie oak died (SIGKILL).');
+    await run.shows('4 of 4');
     run.kill('SIGINT');
     expect(await run.ended).toEqual({ code: 0, signal: null });
     expect(run.output).toMatch(/\nBye\.\n$/);

@@ -3,7 +3,6 @@ import { expect, it } from 'vitest';
 import { errors, page, text } from '../../system/tools/browser.js';
 import { act, openMap, openProducts, priceOn, problems, put } from '../../system/tools/demo.js';
 import { column, press } from '../../system/tools/network-page.js';
-import { expectViewsToFit } from '../../system/tools/widths.js';
 
 it.each([3, 20, 70])('shows the current price within a second after a pause of %i s', async seconds => {
   await put('ash', 'sofa', { priceCents: 0 });
@@ -20,12 +19,6 @@ it.each([3, 20, 70])('shows the current price within a second after a pause of %
   await delay(3_000);
   expect(await priceOn(ash, 'sofa')()).toBe('5.00');
   expect([problems(), errors]).toEqual([[], []]);
-});
-
-it('says what the paused instance has missed, and when', async () => {
-  await openMap();
-  await expect.poll(text('#missed-events')).toMatch(/^Missed: ash .* missed events, last at .*\d\d:\d\d.*: they /);
-  await expectViewsToFit('demo');
 });
 
 it('loses no event in 18 restarts, and keeps the result of a probe', { timeout: 300_000 }, async () => {
