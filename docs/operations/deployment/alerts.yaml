@@ -123,9 +123,10 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has found wrong cache entries. Its log names a key.'
       - alert: GwyhCacheFlushing
-        # Counts the minutes with a flush, because one incident can cause several. An instance joins only once.
+        # A freeze flushes once. Another incident can flush several times, so its minutes count. An instance joins only once.
         expr: |
-          count_over_time(
+          increase(gwyh_cache_flushes_by_reason_total{reason="freeze"}[15m]) >= 3
+          or count_over_time(
             (gwyh_cache_flushes_by_reason_total{reason!="join"} > gwyh_cache_flushes_by_reason_total offset 1m)[15m:1m]
           ) >= 3
         labels: { severity: warning }

@@ -166,6 +166,7 @@ tests:
       - { series: 'gwyh_cache_flushes_by_reason_total{job="often",reason="freeze"}', values: '0x19 1 1 2 2 3x30' }
       - { series: 'gwyh_cache_flushes_by_reason_total{job="twice",reason="freeze"}', values: '0x19 1 1 2x32' }
       - { series: 'gwyh_cache_flushes_by_reason_total{job="catch-up",reason="missed"}', values: '0x19 3 5x33' }
+      - { series: 'gwyh_cache_flushes_by_reason_total{job="gaps",reason="gap"}', values: '0x19 1 1 2 2 3x30' }
       - { series: 'gwyh_cache_flushes_by_reason_total{job="restarts",reason="join"}', values: '0x19 1 0 1 0 1x30' }
       - { series: 'gwyh_cache_partitioned{job="cut"}', values: '0x19 1x10 0x25' }
       - { series: 'gwyh_cache_partitioned{job="replaced"}', values: '0x23 1x3 0x25' }
@@ -175,6 +176,7 @@ tests:
         eval_time: 26m
         exp_samples:
           - { labels: '{alertname="GwyhCacheFlushing",job="often"}', value: 1 }
+          - { labels: '{alertname="GwyhCacheFlushing",job="gaps"}', value: 1 }
           - { labels: '{alertname="GwyhCachePartitioned",job="cut"}', value: 1 }
       - { expr: ALERTS, eval_time: 45m, exp_samples: [] }
   # One of two instances goes missing. That pages only if Prometheus still reaches it.
