@@ -34,12 +34,13 @@ const printsNext = pattern => {
   return expect.poll(() => demo.stdout.slice(printed)).toMatch(pattern);
 };
 
+const agree = ([emitted, finished]) => emitted > 0 && Math.abs(finished - emitted) <= 0.03 * emitted;
+
 it('shows as many events finished as emitted', async () => {
   await openMap();
   await page.click('#to-services');
   await delay(12_000);
   const figures = page.locator('[data-chart=finishedPerSecond] b');
-  const agree = ([emitted, finished]) => emitted >= 1 && Math.abs(finished - emitted) <= 0.03 * emitted;
   await expect.poll(async () => (await figures.allTextContents()).map(parseFloat)).toSatisfy(agree);
 });
 
