@@ -8,6 +8,8 @@ import { servesNewProduct } from './verdict.js';
 /** The dashboard of the demo, with buttons that act on the homies. */
 export class LiveMap {
   private readonly node: GwyhNode;
+  /** By id. During a restart, the map may show a homie's old or new id, but its address stays. */
+  private readonly addresses = new Map<string, string>();
   private dashboard: Dashboard | undefined;
   private queue: Promise<unknown> = Promise.resolve();
 
@@ -25,6 +27,7 @@ export class LiveMap {
       observer: true,
       logger: { log() {}, warn() {}, error: console.error },
     });
+    this.node.on('up', ({ id, address }) => this.addresses.set(id, address));
   }
 
   /** Resolves with the URL. */
@@ -53,9 +56,7 @@ export class LiveMap {
     );
 
   private buttons(id: string): ReturnType<DashboardActions> {
-    // A restarting homie joins before it takes requests, and so before the demo knows its new id.
-    const address = this.node.members().find(member => member.id === id)?.address;
-    const homie = this.homies.find(each => each.id === id || each.address === address);
+    const homie = this.homies.find(({ address }) => address === this.addresses.get(id));
     if (homie === undefined) return {};
     const { process } = homie;
     const Kill = (): void => process.kill();
