@@ -12,6 +12,7 @@ import { guard } from './guard/guard.js';
 import { invalidation, INVALIDATION_DEFAULTS } from './invalidation/invalidation.js';
 import { overload } from './overload/overload.js';
 import { PEAK_SECONDS } from './overload/workload.js';
+import { path } from './path/path.js';
 import { scale, SCALE_DEFAULTS } from './scale/scale.js';
 import { shop, SHOP_DEFAULTS } from './shop/shop.js';
 import { CONTENDERS as SHOP_CONTENDERS } from './shop/workload.js';
@@ -29,6 +30,7 @@ const BENCHES = {
   beside,
   faults,
   overload,
+  path,
   guard,
 } as unknown as Record<string, Bench>;
 
