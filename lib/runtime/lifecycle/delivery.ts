@@ -186,15 +186,13 @@ export class Delivery implements MemberListener {
   }
 
   profileChanged(id: NodeId): void {
-    this.sender.sendPending();
-    this.sender.audiences.profileChanged(id, this.parts.scheduler.now());
+    this.sender.profileChanged(id, this.parts.scheduler.now());
     this.failedEmitters.sendPositions(id);
     this.updateGroups(id);
   }
 
   pathChanged(id: NodeId, state: PathState): void {
-    this.sender.sendPending();
-    this.sender.audiences.pathChanged(id, state !== 'responsive', this.parts.scheduler.now());
+    this.sender.pathChanged(id, state, this.parts.scheduler.now());
     if (state === 'responsive') this.updateGroups(id);
     if (state !== 'cut') return;
     this.groups.learnAge(id);
@@ -203,8 +201,7 @@ export class Delivery implements MemberListener {
 
   /** The stream to the member was discarded. */
   abandoned(id: NodeId): void {
-    this.sender.sendPending();
-    this.sender.audiences.pathChanged(id, undefined, this.parts.scheduler.now());
+    this.sender.pathChanged(id, undefined, this.parts.scheduler.now());
     if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.sendPositions(id);
     this.groupReceiver.abandoned(id);
     this.groupSender.abandoned(id);

@@ -219,8 +219,7 @@ export class FirstSends implements JoinWait {
   private withholdFromGroups(failed: readonly EarlyEvent[]): void {
     if (failed.length === 0) return;
     const { sender } = this.node.messaging.events;
-    sender.sendPending();
-    sender.log.withdraw(new Set(failed.map(each => each.groupSequence)));
+    sender.flush().withdraw(new Set(failed.map(each => each.groupSequence)));
   }
 
   private release(): void {

@@ -14,7 +14,7 @@ export function holdsUnsentAtExit(
   socket: DatagramSocket,
 ): boolean {
   const { sender, groupSender, services } = delivery;
-  sender.sendPending();
+  sender.flush();
   const forListeners = queue.countBroadcasts() + sender.longestQueue.waiting;
   const forGroups = groupSender.events.list().length + services.waiting;
   if (forListeners + forGroups > 0) return true;

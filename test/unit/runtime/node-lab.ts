@@ -283,7 +283,7 @@ export class Lab extends ScriptedClock {
   }
 
   beginLeave() {
-    this.sender.sendPending();
+    this.sender.flush();
     this.shutdown.enter('leaving', this.time);
     this.sender.pollAll(this.time);
   }
@@ -321,7 +321,7 @@ export class Lab extends ScriptedClock {
   /** Emits in a turn of its own. */
   emit(...event) {
     const promise = this.queueEvent(...event);
-    this.sender.sendPending();
+    this.sender.flush();
     return promise;
   }
 

@@ -1,4 +1,5 @@
 import { FRAGMENT_BYTES, writeUint } from '../../../engine/index.js';
+import { NO_BYTES } from '../../messaging/messages.js';
 import { type Batch, LENGTH_BYTES } from './batch.js';
 import type { EventLog } from './event-log.js';
 import type { Lane } from './lane.js';
@@ -12,7 +13,7 @@ const MAX_EVENTS = 64;
 /** No listener's limit is below this, so an event that may exceed one stays alone. */
 const MAX_SHARED_BYTES = 1_024;
 
-/** Gathers the events of one turn in batches, and appends those to the log. */
+/** Owns the events that have not left yet. Gathers them in a batch, which goes to its listeners and the log once sealed. */
 export class Batcher<Audience extends { readonly lane: Lane }> {
   private open: Batch | undefined;
   private audience: Audience | undefined;
@@ -39,110 +40,111 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
   }
 
   /**
-   * Copies the payload.
+   * Copies the payload into the open batch.
    * @param sequence 0 for a gossiped event.
    * @param pattern the pattern that queue groups match, if the event is for them too.
    */
   add(audience: Audience, topic: Topic, payload: Uint8Array, sequence: number, pattern: string | undefined): void {
+    if (payload.length > MAX_SHARED_BYTES) return this.addAlone(audience, topic, payload, sequence, pattern);
     const size = LENGTH_BYTES + payload.length;
-    const isAlone = payload.length > MAX_SHARED_BYTES;
-    const groupPattern = pattern === topic.pattern ? undefined : pattern;
+    if (!this.continues(audience, topic, sequence, pattern) || this.length + size > MAX_BYTES) this.seal();
     if (pattern !== undefined) this.log.groupSequence++;
-    const groupSequence = pattern === undefined ? 0 : this.log.groupSequence;
-    const { open } = this;
-    const continues =
-      open !== undefined &&
-      audience === this.audience &&
-      sequence === (open.last && open.last + 1) &&
-      groupSequence === (open.groupSequence && open.groupSequence + open.count) &&
-      groupPattern === open.groupPattern;
-    if (!continues || isAlone || this.length + size > MAX_BYTES) this.sendPending();
-    const page = isAlone ? this.log.pages.take(size) : this.page;
-    this.open ??= {
-      topic,
-      topics: undefined,
-      last: 0,
-      groupSequence,
-      groupPattern,
-      count: 0,
-      payloads: page,
-      at: Infinity,
-      after: audience.lane.gossiped,
-      broadcastSequence: sequence - audience.lane.offset,
-      holders: 0,
-      unsent: 0,
-      isSettled: false,
-      isDropped: false,
-      page,
-      entry: undefined,
-    };
+    this.open ??= this.create(audience, topic, sequence, pattern, this.page);
     const batch = this.open;
     if (topic !== batch.topic) batch.topics ??= Array<Topic>(batch.count).fill(batch.topic);
     batch.topics?.push(topic);
     batch.topic = topic;
     batch.last = sequence;
-    writeUint(page, this.length, LENGTH_BYTES, payload.length);
-    page.set(payload, this.length + LENGTH_BYTES);
+    writeEvent(this.page, this.length, payload);
     this.length += size;
     this.audience = audience;
     batch.count++;
-    if (batch.count === MAX_EVENTS || isAlone) this.sendPending();
+    if (batch.count === MAX_EVENTS) this.seal();
   }
 
-  /** Copies the body into a batch of its own. */
-  addForService(
+  /** Like `add()`, but the event has a batch of its own, which is sealed at once. */
+  addAlone(
     audience: Audience,
     topic: Topic,
-    body: Uint8Array,
+    payload: Uint8Array,
     sequence: number,
-    entry: ServiceEntry,
-    now: number,
+    pattern: string | undefined,
+    entry?: ServiceEntry,
   ): void {
-    this.sendPending();
-    const payloads = Buffer.allocUnsafe(LENGTH_BYTES + body.length);
-    writeUint(payloads, 0, LENGTH_BYTES, body.length);
-    payloads.set(body, LENGTH_BYTES);
-    const batch: Batch = {
-      topic,
-      topics: undefined,
-      last: sequence,
-      groupSequence: 0,
-      groupPattern: undefined,
-      count: 1,
-      payloads,
-      at: now,
-      after: audience.lane.gossiped,
-      broadcastSequence: sequence - audience.lane.offset,
-      holders: 0,
-      unsent: 0,
-      // Its loss is reported as that of a group's event, and not of a broadcast.
-      isSettled: true,
-      isDropped: false,
-      page: undefined,
-      entry,
-    };
-    this.send(batch, audience);
-    this.log.add(batch);
+    this.seal();
+    const size = LENGTH_BYTES + payload.length;
+    const page = payload.length > MAX_SHARED_BYTES && entry === undefined ? this.log.pages.take(size) : undefined;
+    if (pattern !== undefined) this.log.groupSequence++;
+    const batch = this.create(audience, topic, sequence, pattern, page, entry);
+    batch.payloads = page?.subarray(0, size) ?? Buffer.allocUnsafe(size);
+    batch.count = 1;
+    writeEvent(batch.payloads, 0, payload);
+    this.pass(batch, audience);
   }
 
-  /** Seals the open batch. */
-  sendPending(): void {
+  /** Ends the open batch, if there is one. */
+  seal(): void {
     const { open: batch, length } = this;
     if (batch === undefined) return;
     this.open = undefined;
     this.length = 0;
+    batch.payloads = this.page.subarray(0, length);
+    if (2 * length < MAX_BYTES) {
+      // A short batch is copied, so that the page can be used again.
+      batch.payloads = Buffer.from(batch.payloads);
+      batch.page = undefined;
+    } else this.page = this.log.pages.take(MAX_BYTES);
+    this.pass(batch, this.audience!);
+  }
+
+  /** Whether the event directly follows the open batch, both for its listeners and for queue groups. */
+  private continues(audience: Audience, topic: Topic, sequence: number, pattern: string | undefined): boolean {
+    const { open } = this;
+    if (open === undefined || audience !== this.audience || sequence !== (open.last && open.last + 1)) return false;
+    const groupSequence = pattern === undefined ? 0 : this.log.groupSequence + 1;
+    const followsForGroups = groupSequence === (open.groupSequence && open.groupSequence + open.count);
+    return followsForGroups && open.groupPattern === (pattern === topic.pattern ? undefined : pattern);
+  }
+
+  private create(
+    { lane }: Audience,
+    topic: Topic,
+    sequence: number,
+    pattern: string | undefined,
+    page: Uint8Array | undefined,
+    entry?: ServiceEntry,
+  ): Batch {
+    return {
+      topic,
+      topics: undefined,
+      last: sequence,
+      groupSequence: pattern === undefined ? 0 : this.log.groupSequence,
+      groupPattern: pattern === topic.pattern ? undefined : pattern,
+      count: 0,
+      payloads: NO_BYTES,
+      at: Infinity,
+      after: lane.gossiped,
+      broadcastSequence: sequence - lane.offset,
+      holders: 0,
+      unsent: 0,
+      // The loss of an event for one service is reported as that of a group's event, and not of a broadcast.
+      isSettled: entry !== undefined,
+      isDropped: false,
+      page,
+      entry,
+    };
+  }
+
+  private pass(batch: Batch, audience: Audience): void {
     // The engine's time may be from before the emit. A listener that started in between would never get the events.
     batch.at = this.clock.now();
-    batch.payloads = batch.payloads.subarray(0, length);
-    if (batch.page === this.page) {
-      if (2 * length < MAX_BYTES) {
-        // A short batch is copied, so that the page can be used again.
-        batch.payloads = Buffer.from(batch.payloads);
-        batch.page = undefined;
-      } else this.page = this.log.pages.take(MAX_BYTES);
-    }
-    if (batch.last > 0) this.send(batch, this.audience!);
+    if (batch.last > 0) this.send(batch, audience);
     // Only now, because a small log frees the page of a batch that no backlog holds.
     this.log.add(batch);
   }
+}
+
+function writeEvent(target: Uint8Array, at: number, payload: Uint8Array): void {
+  writeUint(target, at, LENGTH_BYTES, payload.length);
+  target.set(payload, at + LENGTH_BYTES);
 }

@@ -54,7 +54,7 @@ it('an event is logged as unhandled only if its emitter does not handle it eithe
 it('an event whose pattern the serializer hides goes to every listener, and to no group', () => {
   const { lab } = start({}, 1);
   void lab.delivery.emitter.emit(Buffer.of(1), undefined, 'b', undefined);
-  lab.sender.sendPending();
+  lab.sender.flush();
   expect([[...lab.members.values()][0].takeEvents(), lab.sender.log.groupSequence]).toEqual([[1], 0]);
 });
 

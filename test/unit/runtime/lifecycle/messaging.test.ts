@@ -35,13 +35,13 @@ describe('the parts of a running node hear', () => {
       'of a discarded stream',
       () => messaging.abandon(other.id),
       `events.receiver.reportIncomplete messenger.abandon reachability.abandoned client.routesChanged directory.abandoned
-       oneWay.abandoned client.abandoned events.sender.sendPending events.sender.audiences.pathChanged
+       oneWay.abandoned client.abandoned events.sender.pathChanged
        events.groupReceiver.abandoned events.groupSender.abandoned events.services.wake events.groups.learnAge`,
     ],
     [
       'of a cut path',
       () => messaging.pathChanged(other.id, 'cut'),
-      `reachability.pathChanged client.pathChanged events.sender.sendPending events.sender.audiences.pathChanged
+      `reachability.pathChanged client.pathChanged events.sender.pathChanged
        events.groups.learnAge events.groupSender.withdrawFrom`,
     ],
     [

@@ -109,7 +109,7 @@ describe('the open batch', () => {
   it('needs no drain of its own, unlike a later message', () => {
     lab.queueEvent();
     lab.drains = 0;
-    lab.sender.sendPending();
+    lab.sender.flush();
     expect(lab.drains).toBe(0);
     listener.confirm(0, { request: 'gap' });
     expect(lab.drains).toBe(1);

@@ -26,7 +26,7 @@ const add = (sequence, { to = audience, topic = A, bytes = 1, pattern } = {}) =>
 
 function seal(...event) {
   add(...event);
-  batcher.sendPending();
+  batcher.seal();
   return logged().at(-1);
 }
 
