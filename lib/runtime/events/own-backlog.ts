@@ -1,24 +1,28 @@
-import { type HandlerLoad, Timer } from '../../engine/index.js';
+import { BroadcastEvent, type HandlerLoad, Timer } from '../../engine/index.js';
 import { countWaitingForCaller } from '../backlog/handler-backlog.js';
 import type { Topic } from '../delivery/log/topic.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import { Consumer } from '../delivery/pacing/consumer.js';
 import type { Pacer } from '../delivery/pacing/pacer.js';
+import type { ServiceSender } from '../groups/services/service-sender.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
 
 /** The interval at which the backlog is read while it lasts, ms. */
 const READ_MS = 20;
 
-/** This node's events that wait for its own handlers. They slow its emits as the backlog of any listener does. */
+/** Passes this node's events to its own handlers. Those that wait slow its emits, as the backlog of any listener does. */
 export class OwnBacklog extends Consumer {
   /** The events that reach the handlers at the end of the turn. */
-  inTransit = 0;
+  private inTransit = 0;
+  private lastSequence = 0;
   /** Undefined until the handlers fall behind, and once they have caught up. */
   private load: HandlerLoad | undefined;
   private readonly timer = new Timer(() => this.follow());
 
   constructor(
-    private readonly parts: Pick<DeliveryParts, 'handlerLoad' | 'messenger' | 'scheduler'>,
+    private readonly parts: Pick<DeliveryParts, 'handlerLoad' | 'listenerBacklogs' | 'messenger' | 'scheduler'>,
     private readonly pacer: Pacer,
+    private readonly replicas: ServiceSender,
   ) {
     super();
   }
@@ -29,6 +33,20 @@ export class OwnBacklog extends Consumer {
 
   get isMemoryShort(): boolean {
     return this.load?.isFull === true;
+  }
+
+  /** Copies the payload. */
+  deliver(payload: Uint8Array, sequence: number): void {
+    const { self } = this.parts.messenger;
+    // Gossiped events that are still queued all have the same sequence so far, but the application needs ascending ones.
+    this.lastSequence = Math.max(this.lastSequence + 1, sequence);
+    // `Buffer.slice()` would share memory, which the caller may change.
+    const event = new BroadcastEvent(self, this.lastSequence, 0, self.id, new Uint8Array(payload), 0, payload.length);
+    this.inTransit++;
+    this.replicas.afterOwnEvents(() => {
+      this.inTransit--;
+      this.parts.listenerBacklogs.deliver(APPLICATION_LANE, event);
+    });
   }
 
   /** Call when the handlers have fallen behind, and when their last event starts. Follows them in between. */

@@ -1,6 +1,11 @@
 import { type MemberEvent, type NodeId, type PathState, UNICAST_EXTRA_BYTES } from '../../engine/index.js';
 import { Kind } from '../messaging/messages.js';
+import { Addresser } from '../events/addresser.js';
+import { EmitSender } from '../events/emit-sender.js';
+import { EmitWaits } from '../events/emit-waits.js';
 import { Emitter } from '../events/emitter.js';
+import { OwnBacklog } from '../events/own-backlog.js';
+import { UnheardEvents } from '../events/unheard-events.js';
 import { IncomingMessages } from '../events/incoming-messages.js';
 import { GossipSender } from '../delivery/gossip/gossip-sender.js';
 import { GroupEmitter } from '../groups/group-emitter.js';
@@ -35,6 +40,9 @@ export class Delivery implements MemberListener {
   readonly groupReceiver: GroupReceiver;
   readonly services: ServiceEmitter;
   readonly emitter: Emitter;
+  readonly waits: EmitWaits;
+  readonly ownBacklog: OwnBacklog;
+  readonly unheard: UnheardEvents;
   readonly incoming: IncomingMessages;
   readonly groupSender: GroupSender;
   readonly heir: Heir;
@@ -81,7 +89,14 @@ export class Delivery implements MemberListener {
     dispatcher.order = this.order;
     sender.isHeld = (entry, to) => this.order.holdsPlainEvent(entry, to);
     this.services = new ServiceEmitter(parts, this.groups, this.groupSender, replicas, this.lost);
-    this.emitter = new Emitter(parts, pacer, sender, this.gossip, this.groups, replicas);
+    this.ownBacklog = new OwnBacklog(parts, pacer, replicas);
+    this.unheard = new UnheardEvents(parts, this.groups);
+    this.waits = new EmitWaits(parts, pacer, sender, this.gossip, this.ownBacklog);
+    this.emitter = new Emitter(
+      new Addresser(parts, sender.audiences, this.groups),
+      new EmitSender(parts, sender, this.gossip, this.groups, this.ownBacklog, this.unheard),
+      this.waits,
+    );
     this.receiver = new DirectReceiver(parts, this.notices, this.serviceReceiver);
     this.failedEmitters = new FailedEmitters(parts, this.receiver, sender.audiences);
     this.farewells = new FarewellFetcher(parts, this.receiver, new FarewellKeeper(parts));
@@ -214,7 +229,7 @@ export class Delivery implements MemberListener {
 
   /** Must be called after the router was invalidated for a member's profile, or this node's. */
   private updateGroups(id: NodeId): void {
-    this.emitter.requestPatterns.reset();
+    this.emitter.addresser.requestPatterns.reset();
     this.groups.reviewMember(id);
     this.services.reviewMember(id);
     this.groupSender.wake();

@@ -2,7 +2,7 @@ import { type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js'
 import { GwyhClosedError, GwyhNotReadyError } from '../../shared/index.js';
 import { hasFakeTimers, isTestWorker } from '../config/test-worker.js';
 import { MAX_WAIT_MS } from '../delivery/pacing/wait.js';
-import type { EarlyEvent, JoinWait } from '../events/emitter.js';
+import type { EarlyEvent, JoinWait } from '../events/emit-waits.js';
 import { FORGET_MS } from '../groups/base/known-groups.js';
 import type { OutgoingEvent, OutgoingRoute } from '../groups/owner/outgoing-event.js';
 import type { EnginePump } from '../messaging/pump/engine-pump.js';
@@ -194,7 +194,8 @@ export class FirstSends implements JoinWait {
     const lacksAnswers = groupSender.registrations.isAwaited(now) || awaitsSession(engine, hasEnded);
     if ((isUnconfirmed || lacksReceivers || lacksAnswers) && now < arrival.handOver.deadline) return;
     const { events } = arrival;
-    for (const event of events.keys()) events.set(event, emitter.findRequestOnlyError(event.pattern, event.routedAs));
+    for (const event of events.keys())
+      events.set(event, emitter.addresser.findRequestOnlyError(event.pattern, event.routedAs));
     this.withholdFromGroups([...events.keys()].filter(event => events.get(event) !== undefined));
     this.expectsJoin = groups.profilesAtJoin.areAwaitedAt(now) && !groups.hasEmitted;
     this.release();

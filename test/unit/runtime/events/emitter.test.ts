@@ -41,7 +41,7 @@ describe('an event without links', () => {
   ])('that is gossiped, with deliverToSelf %s, counts as %i handled', (deliverToSelf, handled) => {
     const { lab } = start({ deliverToSelf });
     lab.gossip();
-    expect(lab.delivery.emitter.lone.discard()).toBe(handled);
+    expect(lab.delivery.unheard.discard()).toBe(handled);
   });
 });
 

@@ -1,4 +1,7 @@
 import { Fifo } from '../../engine/index.js';
+import { NEST_NAMESPACE } from '../../shared/index.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
+import type { OwnEvent } from './addresser.js';
 import type { GroupEmitter } from '../groups/group-emitter.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 
@@ -15,19 +18,49 @@ interface Run {
   readonly hasOwnListener: boolean;
 }
 
+type UnheardParts = Pick<
+  DeliveryParts,
+  'directory' | 'engine' | 'interest' | 'joinState' | 'settings' | 'undelivered' | 'unhandled'
+>;
+
 /**
- * The events that the engine holds for a first member. If none ever comes, those that this node has handled itself
- * are no loss.
+ * Accounts for the events that no other instance gets: those that nobody wants, and those that the engine holds for a
+ * first member. An event that the only instance has handled itself is no loss.
  */
-export class LoneEvents {
+export class UnheardEvents {
   private readonly runs = new Fifo<Run>();
 
   constructor(
-    private readonly parts: Pick<DeliveryParts, 'engine' | 'joinState'>,
+    private readonly parts: UnheardParts,
     private readonly groups: GroupEmitter,
   ) {}
 
-  /** Adds the event that the engine has just taken. */
+  /** Call for an event that neither a member nor a group wants. */
+  countUnwanted(event: OwnEvent): void {
+    const { engine, interest, joinState, unhandled, undelivered, directory } = this.parts;
+    const { topic, groupPattern, routedAs } = event;
+    if (!engine.hasLink) {
+      const isOnlyInstance = joinState.isOnlyInstance(engine);
+      undelivered.haveOthersLeft = isOnlyInstance && joinState.hasJoined;
+      // What this node listens to was meant for its replicas.
+      const wasForReplicas = undelivered.haveOthersLeft && interest.of(topic.lane)?.matches(routedAs);
+      engine.counters.countUndelivered(1);
+      if (!wasForReplicas && !(isOnlyInstance && this.hasOwnListener(event))) undelivered.add(1);
+    }
+    if (groupPattern !== undefined && !interest.of(APPLICATION_LANE)?.matches(routedAs))
+      unhandled.add(groupPattern, () => directory.isServed(NEST_NAMESPACE, groupPattern));
+  }
+
+  /** Whether the event has its effect on this node. A channel's user, such as the cache, applies its own messages. */
+  hasOwnListener({ topic: { lane }, routedAs, isForSelf }: OwnEvent): boolean {
+    const { settings, interest } = this.parts;
+    // A key suggests other machines, so this may be a script that was not given their addresses.
+    const lacksPeers = settings.keys !== undefined && settings.isPeersDefault;
+    const staysHere = lane === APPLICATION_LANE ? isForSelf : !lacksPeers;
+    return staysHere && interest.of(lane)?.matches(routedAs) === true;
+  }
+
+  /** Adds the event that the engine has just taken, and holds for a first member. */
   add(groupPattern: string | undefined, zones: readonly string[] | undefined, hasOwnListener: boolean): void {
     if (groupPattern === undefined && !hasOwnListener) return;
     const sequence = this.parts.engine.lastSequence;

@@ -1,10 +1,10 @@
 import { beforeEach, expect, it } from 'vitest';
 import { Lab } from '../node-lab.js';
 
-let lab, lone;
+let lab, unheard;
 beforeEach(() => {
   lab = new Lab();
-  ({ lone } = lab.delivery.emitter);
+  ({ unheard } = lab.delivery);
   lab.ownGroups.join([{ group: 'g', pattern: 'grouped', wildcards: false, attempts: 1 }], () => true);
 });
 
@@ -12,22 +12,22 @@ beforeEach(() => {
 function add(...names) {
   for (const name of names) {
     lab.engine.lastSequence++;
-    lone.add(name === 'own' || name === 'raw' ? undefined : name, undefined, name === 'own');
+    unheard.add(name === 'own' || name === 'raw' ? undefined : name, undefined, name === 'own');
   }
 }
 
 it('events that a listener or a group of this node has handled are no loss, each at its sequence', () => {
   add('own', 'own', 'own', 'raw', 'own', 'other', 'own', 'grouped', 'own');
-  expect([0, 2, 3, 4, 5, 6, 7, 8, undefined, undefined].map(sequence => lone.discard(sequence))).toEqual([
+  expect([0, 2, 3, 4, 5, 6, 7, 8, undefined, undefined].map(sequence => unheard.discard(sequence))).toEqual([
     0, 2, 1, 0, 1, 0, 1, 1, 1, 0,
   ]);
 });
 
 it('an event keeps the zones that it was emitted to', () => {
   const zones = ['us'];
-  lone.add('grouped', zones, false);
+  unheard.add('grouped', zones, false);
   zones[0] = 'eu';
-  expect(lone.discard()).toBe(0);
+  expect(unheard.discard()).toBe(0);
 });
 
 it.each([
@@ -36,11 +36,11 @@ it.each([
 ])('all are lost if the node %s', (_, act) => {
   add('own', 'grouped');
   act();
-  expect(lone.discard()).toBe(0);
+  expect(unheard.discard()).toBe(0);
 });
 
 it('65,536 runs are remembered, and consecutive own events are one', () => {
   add('grouped', 'own', 'own', 'own', 'raw');
   for (let i = 0; i < 65_535; i++) add('other');
-  expect(lone.discard()).toBe(3);
+  expect(unheard.discard()).toBe(3);
 });

@@ -1,0 +1,76 @@
+import type { DirectSender } from '../delivery/direct/direct-sender.js';
+import type { GossipSender } from '../delivery/gossip/gossip-sender.js';
+import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
+import { afterBoth, type Pacer } from '../delivery/pacing/pacer.js';
+import { QUIET_MS, SMALL_BYTES } from '../messaging/pump/engine-pump.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
+import type { OwnEvent } from './addresser.js';
+import type { OwnBacklog } from './own-backlog.js';
+
+/** In a burst of small events, the pacer is asked for the first, and then once in so many. */
+const CHECKED_EVENTS = 16;
+
+/** An event from the time of the node's first join, which neither a handler nor a group of this node has taken. */
+export interface EarlyEvent extends Pick<OwnEvent, 'routedAs' | 'zones'> {
+  readonly pattern: string;
+  /** Its last sequence in gossip, and its sequence for queue groups. */
+  readonly sequence: number;
+  readonly groupSequence: number;
+  /** Whether the caller would see a failure. */
+  isObserved(): boolean;
+}
+
+/** See `FirstSends`. */
+export interface JoinWait {
+  readonly isOver: boolean;
+  afterEmit(event?: EarlyEvent): Promise<void> | undefined;
+}
+
+/** The last step of an emit: finds what its promise waits for. The event itself does not wait for any of that. */
+export class EmitWaits {
+  /** Set once it exists, since it needs the whole node. */
+  joinWait: JoinWait | undefined;
+
+  constructor(
+    private readonly parts: Pick<DeliveryParts, 'engine' | 'pump' | 'queue'>,
+    private readonly pacer: Pacer,
+    private readonly direct: DirectSender,
+    private readonly gossip: GossipSender,
+    private readonly own: OwnBacklog,
+  ) {}
+
+  /** Returns a promise if one of the event's listeners is behind, this node included. */
+  forListeners(event: OwnEvent): Promise<void> | undefined {
+    const forOthers = this.checkOthers(event);
+    return event.isForSelf ? afterBoth(forOthers, this.own.check(event.topic, event.now)) : forOthers;
+  }
+
+  /** Returns the promise of the emit. It waits for the node's first join, for the consumers, and for the pump. */
+  untilSent(event: OwnEvent, forConsumers: Promise<void> | undefined, isObserved?: () => boolean): Promise<void> {
+    const { pump, queue } = this.parts;
+    const isEarly = event.pattern !== undefined && this.joinWait?.isOver === false;
+    const wait = isEarly ? afterBoth(this.forJoin(event, isObserved), forConsumers) : forConsumers;
+    const kind = event.topic.lane === APPLICATION_LANE ? 'event' : 'channel';
+    return pump.whenSent(kind, queue.accepted(event.payload.length), wait);
+  }
+
+  private checkOthers(event: OwnEvent): Promise<void> | undefined {
+    const { topic, audience, isGossiped, now } = event;
+    audience.unchecked++;
+    const isInBurst = now - audience.checkedAt < QUIET_MS;
+    if (isInBurst && audience.unchecked < CHECKED_EVENTS && event.payload.length <= SMALL_BYTES) return undefined;
+    const listeners = isGossiped ? this.gossip.listenersOf(event) : audience.listeners;
+    for (const listener of listeners) listener.countEvents(audience.unchecked, now);
+    audience.unchecked = 0;
+    const wait = this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.unsent, now);
+    audience.checkedAt = wait === undefined ? now : -Infinity;
+    return wait;
+  }
+
+  private forJoin(event: OwnEvent, isObserved: (() => boolean) | undefined): Promise<void> | undefined {
+    const { groupPattern: pattern, routedAs, zones } = event;
+    const mayFail = isObserved !== undefined && pattern !== undefined && !event.isForSelf && event.groups.length === 0;
+    const sequences = { sequence: this.parts.engine.lastSequence, groupSequence: this.direct.log.groupSequence };
+    return this.joinWait!.afterEmit(mayFail ? { pattern, routedAs, zones, isObserved, ...sequences } : undefined);
+  }
+}
