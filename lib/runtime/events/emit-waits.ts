@@ -2,6 +2,7 @@ import type { DirectSender } from '../delivery/direct/direct-sender.js';
 import type { GossipSender } from '../delivery/gossip/gossip-sender.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import { afterBoth, type Pacer } from '../delivery/pacing/pacer.js';
+import type { GroupSender } from '../groups/owner/group-sender.js';
 import { QUIET_MS, SMALL_BYTES } from '../messaging/pump/engine-pump.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import type { OwnEvent } from './addresser.js';
@@ -24,19 +25,18 @@ export interface EarlyEvent extends Pick<OwnEvent, 'routedAs' | 'zones'> {
 export interface JoinWait {
   readonly isOver: boolean;
   afterEmit(event?: EarlyEvent): Promise<void> | undefined;
+  readonly holdJob: GroupSender['others']['holdJob'];
 }
 
 /** The last step of an emit: finds what its promise waits for. The event itself does not wait for any of that. */
 export class EmitWaits {
-  /** Set once it exists, since it needs the whole node. */
-  joinWait: JoinWait | undefined;
-
   constructor(
     private readonly parts: Pick<DeliveryParts, 'engine' | 'pump' | 'queue'>,
     private readonly pacer: Pacer,
     private readonly direct: DirectSender,
     private readonly gossip: GossipSender,
     private readonly own: OwnBacklog,
+    private readonly join: JoinWait,
   ) {}
 
   /** Returns a promise if one of the event's listeners is behind, this node included. */
@@ -48,7 +48,7 @@ export class EmitWaits {
   /** Returns the promise of the emit. It waits for the node's first join, for the consumers, and for the pump. */
   untilSent(event: OwnEvent, forConsumers: Promise<void> | undefined, isObserved?: () => boolean): Promise<void> {
     const { pump, queue } = this.parts;
-    const isEarly = event.pattern !== undefined && this.joinWait?.isOver === false;
+    const isEarly = event.pattern !== undefined && !this.join.isOver;
     const wait = isEarly ? afterBoth(this.forJoin(event, isObserved), forConsumers) : forConsumers;
     const kind = event.topic.lane === APPLICATION_LANE ? 'event' : 'channel';
     return pump.whenSent(kind, queue.accepted(event.payload.length), wait);
@@ -71,6 +71,6 @@ export class EmitWaits {
     const { groupPattern: pattern, routedAs, zones } = event;
     const mayFail = isObserved !== undefined && pattern !== undefined && !event.isForSelf && event.groups.length === 0;
     const sequences = { sequence: this.parts.engine.lastSequence, groupSequence: this.direct.log.groupSequence };
-    return this.joinWait!.afterEmit(mayFail ? { pattern, routedAs, zones, isObserved, ...sequences } : undefined);
+    return this.join.afterEmit(mayFail ? { pattern, routedAs, zones, isObserved, ...sequences } : undefined);
   }
 }

@@ -2,7 +2,7 @@ import { type MemberEvent, type NodeId, type PathState, UNICAST_EXTRA_BYTES } fr
 import { Kind } from '../messaging/messages.js';
 import { Addresser } from '../events/addresser.js';
 import { EmitSender } from '../events/emit-sender.js';
-import { EmitWaits } from '../events/emit-waits.js';
+import { EmitWaits, type JoinWait } from '../events/emit-waits.js';
 import { Emitter } from '../events/emitter.js';
 import { OwnBacklog } from '../events/own-backlog.js';
 import { UnheardEvents } from '../events/unheard-events.js';
@@ -40,7 +40,6 @@ export class Delivery implements MemberListener {
   readonly groupReceiver: GroupReceiver;
   readonly services: ServiceEmitter;
   readonly emitter: Emitter;
-  readonly waits: EmitWaits;
   readonly ownBacklog: OwnBacklog;
   readonly unheard: UnheardEvents;
   readonly incoming: IncomingMessages;
@@ -56,7 +55,11 @@ export class Delivery implements MemberListener {
   private readonly notices: Notices;
   private readonly failedEmitters: FailedEmitters;
 
-  constructor(private readonly parts: DeliveryParts & LossListener) {
+  /** A part that needs a later one gets a callback, which no constructor may call. */
+  constructor(
+    private readonly parts: DeliveryParts & LossListener,
+    joinWait: JoinWait,
+  ) {
     const { settings, messenger } = parts;
     const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;
     this.notices = new Notices(messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
@@ -66,7 +69,9 @@ export class Delivery implements MemberListener {
       this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||
       parts.handlerLoad(sender.self)?.utilization === 1;
     const pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling);
-    const sender = new DirectSender(parts, this.notices, pacer);
+    const sender: DirectSender = new DirectSender(parts, this.notices, pacer, (entry, to) =>
+      this.order.holdsPlainEvent(entry, to),
+    );
     this.pacer = pacer;
     this.sender = sender;
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
@@ -75,10 +80,18 @@ export class Delivery implements MemberListener {
       this.groupSender.closing.awaitedAdopters.receive(from, record),
     );
     this.heir = new Heir(parts);
-    this.groupReceiver = new GroupReceiver(parts);
+    this.groupReceiver = new GroupReceiver(parts, () => this.groupSender);
     const known = new KnownGroups();
-    this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver, known);
-    this.groups = new GroupEmitter(parts, known, sender, this.groupSender, this.lost);
+    this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver, known, {
+      expectsEarlierEvents: member => this.groups.isLearning(member) || this.services.isAboutToSend(member),
+      holdsGroupEvent: (event, member, now) => this.order.holdsGroupEvent(event, member, now),
+      pendingSent: now => this.order.pendingSent(now),
+      dropForAbsentService: sparedBytes => this.services.dropForAbsentService(sparedBytes),
+      holdJob: (event, now) => joinWait.holdJob(event, now),
+    });
+    this.groups = new GroupEmitter(parts, known, sender, this.groupSender, this.lost, (id, since) =>
+      this.services.catchUp(id, since),
+    );
     this.serviceReceiver = new ServiceReceiver(parts, (from): number | undefined =>
       from === sender.self ? replicas.deliveredToSelf : this.receiver.deliveredFrom(from),
     );
@@ -86,16 +99,13 @@ export class Delivery implements MemberListener {
     this.outcomes = new ReplicaOutcomes(parts, pacer, budget, room, this.serviceReceiver);
     const replicas = new ServiceSender(parts, sender, pacer, this.outcomes, this.serviceReceiver);
     this.order = new ServiceOrder(parts, dispatcher, replicas);
-    dispatcher.order = this.order;
-    sender.isHeld = (entry, to) => this.order.holdsPlainEvent(entry, to);
     this.services = new ServiceEmitter(parts, this.groups, this.groupSender, replicas, this.lost);
     this.ownBacklog = new OwnBacklog(parts, pacer, replicas);
     this.unheard = new UnheardEvents(parts, this.groups);
-    this.waits = new EmitWaits(parts, pacer, sender, this.gossip, this.ownBacklog);
     this.emitter = new Emitter(
       new Addresser(parts, sender.audiences, this.groups),
       new EmitSender(parts, sender, this.gossip, this.groups, this.ownBacklog, this.unheard),
-      this.waits,
+      new EmitWaits(parts, pacer, sender, this.gossip, this.ownBacklog, joinWait),
     );
     this.receiver = new DirectReceiver(parts, this.notices, this.serviceReceiver);
     this.failedEmitters = new FailedEmitters(parts, this.receiver, sender.audiences);

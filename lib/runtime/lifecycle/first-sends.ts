@@ -63,7 +63,6 @@ export class FirstSends implements JoinWait {
     const isLoneTest = isPeersDefault && !isBindFlexible && isTestWorker(process.env);
     // A test may await an emit while its virtual network stands still.
     this.expectsJoin = network === udpNetwork && !isLoneTest;
-    if (network === udpNetwork) node.messaging.events.groupSender.holdJob = (event, now) => this.holdJob(event, now);
   }
 
   /** Whether no later emit waits for the join. */
@@ -144,8 +143,9 @@ export class FirstSends implements JoinWait {
     return connectivity.isOutsider() || (connectivity.mayHaveInstances() && messaging.join.phase(now) === 'joining');
   }
 
-  private holdJob(event: OutgoingEvent, now: number): Promise<void> | undefined {
-    if (!this.awaitsRegistration(event, now) || hasFakeTimers(process.env)) return undefined;
+  holdJob(event: OutgoingEvent, now: number): Promise<void> | undefined {
+    const isRealTime = this.parts.settings.network === udpNetwork && !hasFakeTimers(process.env);
+    if (!isRealTime || !this.awaitsRegistration(event, now)) return undefined;
     this.node.messaging.scheduler.after(this.timer, POLL_MS);
     return (this.jobs.get(event.route) ?? put(this.jobs, event.route, { event, ...Promise.withResolvers() })).promise;
   }

@@ -6,7 +6,7 @@ import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import { AdoptionReports } from './adoption-reports.js';
 import { DeadLetterForwarder } from './dead-letter-forwarder.js';
 import { Dispatcher, type DispatcherHost, type DispatcherParts } from './dispatcher.js';
-import { EventRoom } from './event-room.js';
+import { EventRoom, type WaitingServices } from './event-room.js';
 import { KeyOrder } from './key-order.js';
 import type { Destination, KnownGroups } from '../base/known-groups.js';
 import type { LostEvents } from '../base/lost-events.js';
@@ -36,10 +36,10 @@ export class OwnedEvents {
     private readonly lost: LostEvents,
     receiver: { countRunning(group: string): number },
     private readonly known: KnownGroups,
-    private readonly host: DispatcherHost & { ended(event: OutgoingEvent): void },
+    private readonly host: DispatcherHost & { readonly others: WaitingServices; ended(event: OutgoingEvent): void },
   ) {
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
-    this.room = new EventRoom(parts, this, known);
+    this.room = new EventRoom(parts, this, known, host.others);
     this.routes = new RouteTable(parts, this.budget, receiver, known);
     this.reports = new AdoptionReports(parts);
     this.deadLetters = new DeadLetterForwarder(parts, this.budget, this.reports);

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
 import type { ServiceEntry } from '../../delivery/log/service-entry.js';
-import type { Dispatcher, EventOrder } from '../owner/dispatcher.js';
+import type { Dispatcher } from '../owner/dispatcher.js';
 import type { OutgoingEvent } from '../owner/outgoing-event.js';
 import type { ServiceSender } from './service-sender.js';
 
@@ -10,7 +10,7 @@ import type { ServiceSender } from './service-sender.js';
  * leave the dispatcher. Both enter the same lane of the replica's stream, so each only has to wait until the earlier
  * ones have entered it. Neither waits for an event that the replica has no room for. Times are monotonic ms.
  */
-export class ServiceOrder implements EventOrder {
+export class ServiceOrder {
   /** The replicas whose next plain event waits for a group's. */
   private readonly heldReplicas = new Set<NodeId>();
   /** The replicas for which a group's event was held. */
@@ -46,8 +46,7 @@ export class ServiceOrder implements EventOrder {
     this.requested = undefined;
   }
 
-  // EventOrder
-
+  /** This and the next method serve the dispatcher's `EventOrder`. */
   holdsGroupEvent(event: OutgoingEvent, member: NodeId, now: number): boolean {
     const { route, sequence, key } = event;
     const { service, timeoutMs = this.parts.settings.requestTimeoutMs } = route.destination;

@@ -69,11 +69,11 @@ describe('the events of a key', () => {
     ['has not answered', () => lab.add(ONCE)],
   ])('wait for an earlier one that is about to be admitted, if their member %s the registration', (_, add) => {
     const member = add();
-    override(lab.owner, { expectsEarlierEvents: () => true });
+    override(lab.owner.others, { expectsEarlierEvents: () => true });
     emit('k');
     lab.pass(1_000);
     expect(takeEvents(member)).toEqual([]);
-    override(lab.owner, { expectsEarlierEvents: () => false });
+    override(lab.owner.others, { expectsEarlierEvents: () => false });
     lab.pass(50);
     expect(finish(member)).toEqual([1]);
   });

@@ -10,7 +10,7 @@ describe('a profile that arrives', () => {
     const { lab, directory, learn } = setUp();
     const reports = [];
     watch(lab.messaging.events, 'profileChanged', id => reports.push(id));
-    directory.onProfile = () => reports.push('new');
+    watch(lab.running.connectivity, 'profileChanged', () => reports.push('new'));
     lab.node.on('tags', ({ tags }) => reports.push(tags));
     learn(1, 2);
     for (const version of [2, 1, 3]) learn(1, version, { tags: { a: String(version) } });
