@@ -57,6 +57,7 @@ async function signalBusyApp({ keys = KEYS, warning, ...settings } = {}) {
 describe('SIGTERM without shutdown hooks', () => {
   it.each([
     ['GwyhModule', {}, 'page'],
+    ['GwyhModule after another client has closed', { closesOtherClient: true }, 'page'],
     ['a standalone server and client', { isStandalone: true }, undefined],
   ])('finishes the work of %s, runs no hook, announces no leave, and ends the process', async (_, settings, text) => {
     const { child, seen, reply, page, endedBy } = await signalBusyApp(settings);
