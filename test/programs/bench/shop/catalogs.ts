@@ -8,7 +8,8 @@ import { type Contender, PRODUCTS, REPLICAS, TTL_MS } from './workload.js';
 export interface ReplicaSetup {
   readonly contender: Contender;
   readonly database: DatabaseAddress;
-  /** That of Redis, or of gwyh's first replica. */
+  readonly redisPort: number | undefined;
+  /** That of gwyh's first replica. */
   readonly port: number;
   readonly isFirst: boolean;
 }
@@ -30,7 +31,7 @@ const keyOf = (product: number): string => `offers:${product}`;
 
 const none: Create = async database => ({ catalog: { provide: Catalog, useValue: database } });
 
-const redis: Create = async (database, { port }) => {
+const redis: Create = async (database, { redisPort }) => {
   const { CACHE_MANAGER, CacheModule } = await import('@nestjs/cache-manager');
   const { createKeyv } = await import('@keyv/redis');
   const useFactory = (cache: Cache): Catalog => ({
@@ -42,16 +43,16 @@ const redis: Create = async (database, { port }) => {
     },
   });
   return {
-    imports: [CacheModule.register({ stores: [createKeyv(`redis://127.0.0.1:${port}`)], ttl: TTL_MS })],
+    imports: [CacheModule.register({ stores: [createKeyv(`redis://127.0.0.1:${redisPort}`)], ttl: TTL_MS })],
     catalog: { provide: Catalog, inject: [CACHE_MANAGER], useFactory },
   };
 };
 
-const lru: Create = async (database, { port }) => {
+const lru: Create = async (database, { redisPort }) => {
   const { LRUCache } = await import('lru-cache');
   const { Redis } = await import('ioredis');
   const cache = new LRUCache<string, Offer[]>({ max: PRODUCTS, ttl: TTL_MS });
-  const publisher = new Redis(port, '127.0.0.1');
+  const publisher = new Redis(redisPort!, '127.0.0.1');
   const subscriber = publisher.duplicate();
   subscriber.on('message', (_channel: string, key: string) => cache.delete(key));
   await subscriber.subscribe('invalidations');
@@ -103,4 +104,7 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
   };
 };
 
-export const CATALOGS: Record<Contender, Create> = { none, redis, lru, gwyh, distribute: gwyh };
+/** Shows what the modules cost an application that never calls them: the heartbeats, and the scope of each handler. */
+const idle: Create = async (database, setup) => ({ ...(await gwyh(database, setup)), ...(await lru(database, setup)) });
+
+export const CATALOGS: Record<Contender, Create> = { none, redis, lru, idle, gwyh, distribute: gwyh };

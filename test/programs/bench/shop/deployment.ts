@@ -27,11 +27,11 @@ export class Deployment {
     const { contender } = this;
     const database = { host: postgresHost, database: contender };
     await createDatabase(database);
-    if (contender === 'redis' || contender === 'lru') {
+    if (['redis', 'lru', 'idle'].includes(contender)) {
       this.redis = await startBroker('redis');
       this.pids.push(this.redis.pid);
     }
-    const common = { contender, database, port: this.redis?.port ?? (await freeTcpPort()) };
+    const common = { contender, database, redisPort: this.redis?.port, port: await freeTcpPort() };
     for (let i = 0; i < REPLICAS; i++) {
       const setup: ReplicaSetup = { ...common, isFirst: i === 0 };
       const [worker, port] = await Worker.start<number>(REPLICA, [JSON.stringify(setup)]);

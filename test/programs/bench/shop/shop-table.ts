@@ -19,6 +19,7 @@ export const SHOP_TITLES: Record<Contender, string> = {
   none: 'No cache',
   redis: 'cache-manager on Redis',
   lru: 'lru-cache with pub/sub',
+  idle: 'lru-cache beside idle gwyh',
   gwyh: 'gwyh',
   distribute: 'gwyh with distribute',
 };
