@@ -19,7 +19,7 @@ export class HeldValues {
 
   get(id: string): HeldValue | undefined {
     const entry = this.entries.table.get(heldSlotOf(id));
-    return entry !== undefined && this.entries.isFresh(entry) ? (entry.value as HeldValue) : undefined;
+    return entry !== undefined && this.entries.stageOf(entry) === 'fresh' ? (entry.value as HeldValue) : undefined;
   }
 
   delete(id: string): void {

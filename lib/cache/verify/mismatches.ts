@@ -119,7 +119,7 @@ export class Mismatches {
 
   private concludeLate(mismatch: Pending): void {
     if (!this.remainsUnexplained(mismatch) || !this.isCurrent(mismatch)) return;
-    const isRechecked = mismatch.kind === 'doubtful' && !this.entries.isFresh(mismatch.entry);
+    const isRechecked = mismatch.kind === 'doubtful' && this.entries.stageOf(mismatch.entry) !== 'fresh';
     if (!isRechecked && this.extendStreak(mismatch)) this.report(mismatch, 'repeated');
   }
 
