@@ -152,7 +152,7 @@ describe('a cache', () => {
       const own = new GwyhCache(node, options);
       await crash();
       expect(own.stats().crashExpiries).toBe(count);
-      expect(logs.filter(line => /GwyhCache .* 30000 ms .* has gone/.test(line))).toHaveLength(lines);
+      expect(logs.filter(line => /GwyhCache .* 30000 ms .* has crashed/.test(line))).toHaveLength(lines);
     },
   );
 
