@@ -1,4 +1,4 @@
-import { detach, MAX_IN_PLACE } from './detach.js';
+import { detachInPlace } from './detach.js';
 
 /** Roughly what V8 takes for a reference or a number, and for the header of an object or a string. */
 export const SLOT_BYTES = 8;
@@ -14,7 +14,7 @@ const MAX_OBJECTS = 2 ** 24;
  * The default `sizeOf`: estimates the memory of a value and of all that it refers to. Runs no getters, and cannot see
  * private fields. Stops counting beyond `limit`.
  */
-export function estimateBytes(value: unknown, limit: number): number {
+export function estimateBytes(value: unknown, limit: number, { willBeCopied = false } = {}): number {
   // A Set also iterates over what is added meanwhile, so neither cycles nor depth are a problem.
   const objects = new Set<object>();
   let bytes = 0;
@@ -24,7 +24,7 @@ export function estimateBytes(value: unknown, limit: number): number {
     bytes += SLOT_BYTES;
     if (typeof part === 'string') {
       // The count holds only for a string that keeps no other alive.
-      if (part.length <= MAX_IN_PLACE) detach(part);
+      if (!willBeCopied) detachInPlace(part);
       const isWide = part.length <= limit && BEYOND_LATIN1.test(part);
       bytes += HEADER_BYTES + (isWide ? 2 : 1) * part.length;
     } else if (typeof part === 'object' && part !== null && !objects.has(part)) {

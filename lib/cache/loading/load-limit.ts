@@ -1,5 +1,4 @@
 import type { Load } from './load.js';
-import { loadIdOf } from '../entries/methods.js';
 import type { Read } from '../entries/read.js';
 
 /** With one, a read that follows a write would wait for the invalid load before it. */
@@ -29,7 +28,7 @@ export class LoadLimit {
 
   /** Counts a load until it has ended or timed out. */
   add(load: Load, outcome: Promise<unknown>): void {
-    const id = loadIdOf(load.read);
+    const id = load.read.loadId;
     const running = this.byId.get(id) ?? { loads: [], waiting: undefined };
     running.loads = [...running.loads.filter(({ startedAt }) => load.startedAt - startedAt < this.maxLoadMs), load];
     // Loads that never end must not fill the table for good.
@@ -48,7 +47,7 @@ export class LoadLimit {
   wait(read: Read): Promise<void> | undefined {
     const waitMs = this.waitMs(read);
     if (waitMs <= 0) return undefined;
-    const running = this.byId.get(loadIdOf(read))!;
+    const running = this.byId.get(read.loadId)!;
     if (running.waiting !== undefined) return running.waiting.promise;
     const { promise, resolve } = Promise.withResolvers<void>();
     const end = (): void => {
@@ -62,7 +61,7 @@ export class LoadLimit {
   }
 
   private waitMs(read: Read): number {
-    const loads = this.byId.get(loadIdOf(read))?.loads ?? [];
+    const loads = this.byId.get(read.loadId)?.loads ?? [];
     if (loads.length < MAX_RUNNING) return 0;
     const maxPauseMs = Math.min(this.maxLoadMs, read.settings.loadTimeoutMs * MAX_SHARE_OF_TIMEOUT);
     const pauseMs = Math.min(FIRST_WAIT_MS * 2 ** (loads.length - MAX_RUNNING), maxPauseMs);
@@ -70,10 +69,9 @@ export class LoadLimit {
   }
 
   private remove(load: Load, running: Running): void {
-    const id = loadIdOf(load.read);
     // If an older load is still running after a newer one has ended, it may hang, and must not delay every later read.
     running.loads = running.loads.filter(each => each !== load && each.startedAt > load.startedAt - FIRST_WAIT_MS);
-    if (running.loads.length === 0 && this.byId.get(id) === running) this.byId.delete(id);
+    if (running.loads.length === 0 && this.byId.get(load.read.loadId) === running) this.byId.delete(load.read.loadId);
     running.waiting?.end();
   }
 }

@@ -14,7 +14,7 @@ export class SingleUseKeys {
   /** Why the read's value will probably not be stored. */
   find(read: Read): UnstoredReason | undefined {
     if (this.byPrefix.size === 0) return undefined;
-    const reason = this.byKey.get(loadIdOf(read)) ?? this.byPrefix.get(prefixIdOf(read));
+    const reason = this.byKey.get(read.loadId) ?? this.byPrefix.get(prefixIdOf(read));
     return reason === 'mixed' ? undefined : reason;
   }
 
@@ -22,7 +22,7 @@ export class SingleUseKeys {
     const reason = kind === 'single-use' ? (obstacle?.reason ?? kind) : undefined;
     if (reason === undefined && this.find(read) === undefined) return;
     // `undefined` deletes the key.
-    this.byKey.set(loadIdOf(read), reason);
+    this.byKey.set(read.loadId, reason);
     const isSettled = value === null || value === undefined || this.byPrefix.get(prefixIdOf(read)) === 'mixed';
     if (!isSettled) this.byPrefix.set(prefixIdOf(read), reason ?? 'mixed');
   }

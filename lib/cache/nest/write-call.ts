@@ -14,13 +14,8 @@ export interface WriteOptions extends InvalidateSettings {
 }
 
 /** Returns a function that runs one call of a write method, and invalidates however that ends. */
-export function invalidatingAfter({
-  keys,
-  tags,
-  keysOf,
-  tagsOf,
-  ...settings
-}: WriteOptions): (call: Call) => Promise<unknown> {
+export function invalidatingAfter(options: WriteOptions): (call: Call) => Promise<unknown> {
+  const { keys, tags, keysOf, tagsOf, ...settings } = options;
   const resultSources = [
     { kind: 'keys', source: keysOf, needsResult: takesParameter(keysOf) },
     { kind: 'tags', source: tagsOf, needsResult: takesParameter(tagsOf) },

@@ -1,7 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import { keyTag } from '../entries/dependencies.js';
 import type { Entry } from '../entries/entry-table.js';
-import { loadIdOf } from '../entries/methods.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import { runningHandler } from '../writing/scope.js';
 import type { Load, LoadParts } from '../loading/load.js';
@@ -50,12 +49,12 @@ export class Excuses {
   /** Takes the loader's value of each check. */
   record({ read, startedAt }: Load, entry: Entry, value: unknown): void {
     if (this.commitLagMs === 0) return;
-    if (!awaitsRecheck(entry)) return void this.histories.delete(loadIdOf(read));
+    if (!awaitsRecheck(entry)) return void this.histories.delete(read.loadId);
     const invalidatedAt = this.invalidatedAt(read.id, entry);
     const sample = { value, at: startedAt };
-    const history = this.histories.get(loadIdOf(read));
+    const history = this.histories.get(read.loadId);
     if (history === undefined) {
-      this.histories.set(loadIdOf(read), {
+      this.histories.set(read.loadId, {
         last: sample,
         invalidatedAt,
         beforeInvalidation: undefined,
@@ -78,7 +77,7 @@ export class Excuses {
     const handler = runningHandler();
     const allowsSnapshot = this.allowsOldSnapshot(load, entry);
     if (allowsSnapshot && handler !== undefined && handler.sequence < entry.since.sequence) return 'old-view';
-    if (awaitsRecheck(entry)) return this.holdsCommit(loadIdOf(load.read), entry) ? 'unproven' : 'late-commit';
+    if (awaitsRecheck(entry)) return this.holdsCommit(load.read.loadId, entry) ? 'unproven' : 'late-commit';
     // The cache does not know when a job began.
     return allowsSnapshot && handler === undefined ? 'unproven' : 'none';
   }

@@ -27,7 +27,7 @@ export class PendingEntries {
   constructor(private readonly store: EntryStore) {}
 
   get(read: Read): Entry | undefined {
-    const { entry, awaited } = this.byLoadId.get(loadIdOf(read)) ?? {};
+    const { entry, awaited } = this.byLoadId.get(read.loadId) ?? {};
     return entry !== undefined && awaited === undefined && this.store.isStillValid(read.id, entry) ? entry : undefined;
   }
 

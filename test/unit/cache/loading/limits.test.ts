@@ -10,7 +10,7 @@ import { follow, times } from '../cache-lab.js';
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] }));
 afterEach(() => void vi.useRealTimers());
 
-const readOf = (loadTimeoutMs = Infinity, id = '/k') => ({ id, settings: { loadTimeoutMs } });
+const readOf = (loadTimeoutMs = Infinity, loadId = '/k') => ({ loadId, settings: { loadTimeoutMs } });
 
 describe('the next load of a key', () => {
   let limit;

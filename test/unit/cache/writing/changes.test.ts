@@ -154,7 +154,7 @@ describe('the values of a transaction', () => {
     for (const [key, bytes] of Object.entries(sizes)) pending.add(`/${key}`, { ...entry, bytes });
     partsOf(cache).recent.sequences.rememberIds();
     await cache.invalidate('invalid');
-    const held = Object.keys(sizes).map(key => pending.get({ id: `/${key}` })?.bytes);
+    const held = Object.keys(sizes).map(key => pending.get({ id: `/${key}`, loadId: `/${key}` })?.bytes);
     expect([held, cache.stats().discardedLoads]).toEqual([[800, undefined, undefined, 100, undefined], 2]);
   });
 
