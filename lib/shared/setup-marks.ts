@@ -10,6 +10,12 @@ export interface ModuleCacheMark {
 /** On a `GwyhKeyvStore`. */
 export const KEYV_STORE = Symbol.for('nestjs-gwyh.keyv-store');
 
+/**
+ * On a request-scoped or transient instance with `@GwyhCached()`: the object that stands for all instances that share its
+ * entries. Its prototype has the property too, without a value.
+ */
+export const PROVIDER_ORIGIN = Symbol.for('nestjs-gwyh.provider-origin');
+
 /** On the prototype that has a method of this name with `@GwyhCached()`. */
 export function cachedMethodMark(name: string | symbol): symbol {
   return Symbol.for(`nestjs-gwyh.cached.${String(name)}`);
