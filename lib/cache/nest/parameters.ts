@@ -16,20 +16,21 @@ export function parametersOf(method: Function): string[] {
   return list.split(',').filter(parameter => parameter.trim() !== '');
 }
 
-/** The positions of the parameters that have no default, neither in their list nor in the function's body. */
-export function positionsWithoutDefault(method: Function): number[] {
-  const parameters = parametersOf(method);
+/** How many `undefined` of a key each parameter of its function can account for, if the argument is omitted. */
+export function omissionLimitsOf(keyOf: Function): number[] {
+  const parameters = parametersOf(keyOf);
   // A bound function has no source.
-  const all = Array.from({ length: Math.max(method.length, parameters.length) }, (_, at) => parameters[at] ?? '');
-  return [...all.keys()].filter(at => !/=|\.\.\./.test(all[at]!) && !hasFallback(String(method), all[at]!.trim()));
+  const all = Array.from({ length: Math.max(keyOf.length, parameters.length) }, (_, at) => parameters[at] ?? '');
+  return all.map(parameter => (/=|\.\.\./.test(parameter) ? 0 : limitOf(String(keyOf), parameter.trim())));
 }
 
 /**
- * Whether the code takes another value if the parameter is missing, as in `user ? user.id : request.user.id`. No call
- * can tell that from `user?.id`. It does not count if the code also has `user?.`, `?? {}` or `: undefined`.
+ * No call can tell `user ? user.id : session.id` from `user?.id` if `session` is a variable outside the function. So a
+ * parameter that the code tests accounts only for each `user?.id` without a fallback, and for each `: undefined`.
  */
-function hasFallback(source: string, parameter: string): boolean {
+function limitOf(source: string, parameter: string): number {
   const name = String.raw`(?<![\w$.])${RegExp.escape(parameter)}\s*`;
   const test = String.raw`${name}(?:(?:\?\?|\|\|)(?!\s*\{\s*\})|\?(?![.?])|[!=]=)|if\s*\(!?${name}\)`;
-  return RegExp(test).test(source) && !RegExp(String.raw`${name}\?\.|[?:]\s*(?:undefined|void 0)`).test(source);
+  const omission = String.raw`${name}\?\.(?![^}+,;]*(?:\?\?|\|\||\?\s))|[?:]\s*(?:undefined|void 0)`;
+  return RegExp(test).test(source) ? (source.match(RegExp(omission, 'g'))?.length ?? 0) : Infinity;
 }

@@ -1,5 +1,5 @@
 import { Controller, Inject, Injectable, Scope } from '@nestjs/common';
-import { LazyModuleLoader } from '@nestjs/core';
+import { ContextIdFactory, LazyModuleLoader, ModuleRef } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
@@ -64,6 +64,8 @@ function mixin(table) {
   }
   return Host;
 }
+
+const findIn = async (app, token) => (await app.resolve(token, ContextIdFactory.create(), { strict: false })).find(7);
 
 describe('methods with one key', () => {
   const readAll = (app, id) => [
@@ -188,6 +190,66 @@ describe('methods with one key', () => {
     expect(loads()).toBe(1);
   });
 
+  it.each([
+    [Scope.REQUEST, false],
+    [Scope.REQUEST, true],
+    [Scope.TRANSIENT, false],
+    [Scope.TRANSIENT, true],
+  ])('have an entry for each provider of a class in scope %s (distribute: %s)', async (scope, distribute) => {
+    const names = ['books', 'films'];
+    const imports = names.map(name => ({
+      module: class Feature {},
+      providers: [
+        { provide: name, useClass: Table, scope },
+        { provide: 'TABLE', useValue: name },
+      ],
+    }));
+    const { apps, loads } = await start({ imports }, { size: 2, distribute });
+    for (const app of [...apps, ...apps])
+      expect(await Promise.all(names.map(name => findIn(app, name)))).toEqual(names);
+    expect(loads()).toBe(4);
+  });
+
+  @Injectable({ scope: Scope.TRANSIENT })
+  class Repository extends Rows {}
+
+  function consumerOf(table, scope) {
+    @Injectable({ scope })
+    class Consumer {
+      constructor(@Inject(Repository) readonly repository) {
+        repository.table = table;
+      }
+
+      find(id) {
+        return this.repository.find(id);
+      }
+    }
+    return { provide: table, useClass: Consumer };
+  }
+
+  it.each([
+    [Scope.DEFAULT, ['books', 'films'], 4],
+    [Scope.REQUEST, ['books', 'films'], 4],
+    [Scope.DEFAULT, ['books'], 1],
+  ])('have an entry for each consumer of a transient provider (scope %s, %j)', async (scope, names, expectedLoads) => {
+    const metadata = { providers: [Repository, ...names.map(name => consumerOf(name, scope))] };
+    const { apps, cluster, loads } = await start(metadata, { size: 2, distribute: true });
+    for (const app of [...apps, ...apps]) {
+      for (const name of app === apps[0] ? names : names.toReversed()) expect(await findIn(app, name)).toBe(name);
+      await cluster.settle();
+    }
+    expect(loads()).toBe(expectedLoads);
+  });
+
+  it('share an entry among the transient instances of a class that is created for each job', async () => {
+    const jobs = { provide: 'jobs', inject: [ModuleRef], useFactory: ref => ({ create: type => ref.create(type) }) };
+    const { app, loads } = await start({ providers: [Repository, consumerOf('books'), jobs] });
+    const { useClass: Job } = consumerOf('films');
+    expect(await app.get('books').find(7)).toBe('books');
+    for (let job = 0; job < 3; job++) expect(await (await app.get('jobs').create(Job)).find(7)).toBe('films');
+    expect(loads()).toBe(2);
+  });
+
   it.each(['providers', 'controllers'])('stay on their instance if two %s share a name', async kind => {
     const [Books, Films] = [mixin('books'), mixin('films')];
     const { apps, cluster, warnings } = await start({ [kind]: [Books, Films] }, { size: 2, distribute: true });
@@ -208,8 +270,22 @@ describe('methods with one key', () => {
 
 const notCached = cause => [expect.stringMatching(new RegExp(`${cause}.*reason: key.*default.*key: \\(\\) => 'all'`))];
 
+const either = (first, second) => (first === undefined ? second : first);
+const session = {};
+
 async function startWithKey(keyOf) {
   class Reports {
+    request = Object.freeze({ user: {} });
+    context = new Map();
+
+    idOf(user) {
+      return user ? user.id : this.request.user.id;
+    }
+
+    textOf(filter) {
+      return filter?.text;
+    }
+
     @GwyhCached({ key: keyOf })
     async find(user, _optional) {
       return user.sub;
@@ -314,6 +390,18 @@ describe('a key that cannot tell two calls apart', () => {
       return `orders:${other.id}`;
     },
     (user, isAdmin) => (isAdmin ? 'orders' : `orders:${user.id}`),
+    (user, id) => `orders:${either(id, user.id)}`,
+    (user, other) => `orders:${either(other, user).id}:${other?.text}`,
+    (user, other) => `orders:${either(other, user.account)?.id}:${user.page ?? 1}`,
+    (user, other) => `orders:${other?.role ?? 'guest'}:${other ? other.id : user.id}`,
+    (_user, other) => `orders:${other?.role ?? 'guest'}:${other ? other.id : session.id}`,
+    (_user, other) => `orders:${other?.role}:${(other ?? session).id}`,
+    function (_user, other) {
+      return `orders:${this.idOf(other)}`;
+    },
+    function (_user, id) {
+      return `orders:${either(id, this.context.get('userId'))}`;
+    },
   ])('is not excused by an omitted argument in %s', async keyOf => {
     const { read, warnings } = await startWithKey(keyOf);
     expect([await read({ sub: 1 }, { sub: 2 }), await read({ sub: 3 })]).toEqual([[1, 2], [3]]);
@@ -332,6 +420,12 @@ describe('a key that cannot tell two calls apart', () => {
     (user, from) => `orders:${user.sub}:${from?.toISOString()}`,
     (user, filter) => `orders:${user.sub}:${filter?.ids.toSorted().join()}`,
     (user, filter) => `orders:${user.sub}:${filter?.page ?? 1}:${filter?.text}:${filter?.color}`,
+    (user, filter) => `orders:${filter ? filter.owner : user.sub}:${filter?.text}`,
+    (user, filter) => `orders:${either(filter?.owner, user.sub)}:${user.page ?? 1}:${filter?.text}`,
+    (user, filter) => (user.team === undefined ? `orders:${user.sub}:${filter}` : `team:${user.team}`),
+    function (user, filter) {
+      return `orders:${JSON.stringify(user)}:${this.context.get('page') ?? 1}:${this.textOf(filter)}`;
+    },
   ])('is not suspected in %s', async keyOf => {
     const { read, warnings, loads } = await startWithKey(keyOf);
     expect([await read({ sub: 1 }), await read({ sub: 1 }), loads(), warnings]).toEqual([[1], [1], 1, []]);
