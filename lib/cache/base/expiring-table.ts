@@ -108,6 +108,10 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
     this.timer.start(1);
   }
 
+  protected expire(id: string): void {
+    this.delete(id);
+  }
+
   protected override idsWithTag(tag: string): string[] {
     return super.idsWithTag(tag).filter(id => this.findDroppedTag(id) === undefined);
   }
@@ -153,7 +157,7 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
       // Emptying a large set would make V8 rehash it several times.
       for (const id of this.byReleaseTime.take(releaseAt)!) {
         // The row may have been replaced between two steps.
-        if (this.peek(id)?.releaseAt === releaseAt) this.delete(id);
+        if (this.peek(id)?.releaseAt === releaseAt) this.expire(id);
         yield;
       }
     }

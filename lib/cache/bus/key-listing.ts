@@ -21,10 +21,10 @@ export function serveKeys(node: GwyhNode, keysWithTag: (tag: string) => string[]
   cacheInternalsOf(node).serveReserved(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
 }
 
-/** Adds the keys that other members hold to `keys`. Resolves with the members that listed all of theirs. */
-export async function collectKeys(node: GwyhNode, tag: string, keys: Set<string>): Promise<Set<MemberId>> {
+/** The keys that these members hold. */
+export async function collectKeys(node: GwyhNode, tag: string, members: readonly MemberId[]): Promise<Set<string>> {
   const query = encode('keyv', { kind: 'tag', id: tag });
-  const answered = new Set<MemberId>();
+  const keys = new Set<string>();
   const ask = async (member: MemberId): Promise<void> => {
     const silence = new AbortController();
     const timer = setTimeout(() => silence.abort(), SILENCE_MS);
@@ -34,12 +34,12 @@ export async function collectKeys(node: GwyhNode, tag: string, keys: Set<string>
     };
     const options = { namespace: CACHE_NAMESPACE, member, signal: silence.signal };
     await new Promise(end => {
-      node.requestStream(REQUEST, query, { next, complete: () => end(answered.add(member)), error: end }, options);
+      node.requestStream(REQUEST, query, { next, complete: end, error: end }, options);
     });
     clearTimeout(timer);
   };
-  await Promise.all(node.members().map(({ id }) => ask(id)));
-  return answered;
+  await Promise.all(members.map(ask));
+  return keys;
 }
 
 /**

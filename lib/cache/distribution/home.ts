@@ -7,7 +7,8 @@ import type { BusClient } from '../bus/bus-client.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import { type HeldValue, HeldValues } from './held-values.js';
 import { ageOf, type Instant, instantOf } from './instant.js';
-import { decodePacket, encodePacket, type FetchQuestion, type Question } from './messages.js';
+import { decodePacket, encodePacket } from '../base/packet.js';
+import type { FetchQuestion, Question } from './messages.js';
 
 /** A reader hears from the home within this time even while a load runs, so that it can tell a silent home, ms. */
 const POLL_MS = 50;

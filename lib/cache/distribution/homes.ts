@@ -1,7 +1,8 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
 import { createMemberTable } from '../base/member-table.js';
-import { type Answer, decodePacket, encodePacket, type FetchQuestion, type Packet } from './messages.js';
+import { decodePacket, encodePacket, type Packet } from '../base/packet.js';
+import type { Answer, FetchQuestion } from './messages.js';
 
 /** What a silent home costs a reader, ms. */
 const ANSWER_TIMEOUT_MS = 100;

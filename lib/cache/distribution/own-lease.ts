@@ -2,7 +2,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
 import { RENEW_MS } from './home.js';
 import type { Homes } from './homes.js';
-import { encodePacket } from './messages.js';
+import { encodePacket } from '../base/packet.js';
 
 /** A load that hangs on one replica holds the others up for at most this long, ms. */
 export const MAX_WAIT_MS = 5_000;

@@ -35,7 +35,7 @@ const TOO_LARGE: Refusal = { reason: 'size' };
 
 /** Serializes the values that arrive the same. A *trial* finds that out by decoding the value as a reader would. */
 export class ValueCodec {
-  private readonly classes: ClassList;
+  readonly classes: ClassList;
   private readonly failedTrials = new LRUCache<string, FailedTrials>(PREFIX_TABLE);
 
   constructor(

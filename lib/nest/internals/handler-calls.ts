@@ -15,7 +15,7 @@ export interface HandlerObserver {
 type Intercept = InterceptorsConsumer['intercept'];
 
 const observers = new WeakMap<object, HandlerObserver>();
-let beginEnclosure: BeginEnclosure | undefined;
+const enclosures: BeginEnclosure[] = [];
 let isInstalled = false;
 
 /**
@@ -24,7 +24,7 @@ let isInstalled = false;
  */
 export function encloseHandlers(begin: BeginEnclosure): void {
   installHandlerObservers();
-  beginEnclosure = begin;
+  if (!enclosures.includes(begin)) enclosures.push(begin);
 }
 
 /** Lets the observer stand between the interceptors and the handler that get this `@Ctx()`. */
@@ -41,7 +41,7 @@ export function installHandlerObservers(): void {
   expectMethods(prototype, 'InterceptorsConsumer', ['intercept']);
   if (!isInstalled) {
     isInstalled = true;
-    const original = withEnclosure(prototype.intercept);
+    const original = withEnclosures(prototype.intercept);
     prototype.intercept = function (this: unknown, ...all: Parameters<Intercept>) {
       const [interceptors, args, , , call] = all;
       const observer = observers.get(args?.[1] as object);
@@ -60,13 +60,16 @@ export function installHandlerObservers(): void {
   expectOfNest(isCalled, 'InterceptorsConsumer.intercept()');
 }
 
-function withEnclosure(intercept: Intercept): Intercept {
-  return function (this: unknown, ...all: Parameters<Intercept>) {
-    const enclosure = beginEnclosure?.();
-    if (enclosure === undefined) return intercept.apply(this, all);
+function withEnclosures(intercept: Intercept): Intercept {
+  function enclose(consumer: unknown, all: Parameters<Intercept>, depth: number): ReturnType<Intercept> {
+    const enclosure = enclosures[depth]?.();
+    if (enclosure === undefined) return intercept.apply(consumer, all);
     const [interceptors, , , , method] = all;
     const call = new EnclosedCall(enclosure);
     if (interceptors?.length > 0) all[4] = call.watch(method);
-    return call.run(() => intercept.apply(this, all));
+    return call.run(() => enclose(consumer, all, depth + 1));
+  }
+  return function (this: unknown, ...all: Parameters<Intercept>) {
+    return enclose(this, all, 0);
   };
 }

@@ -7,14 +7,14 @@ const MANY = Array.from({ length: 3_500 }, (_, i) => `${i}`);
 afterEach(() => vi.useRealTimers());
 
 it('both caches release expired values that nobody reads, and keep the others', async () => {
-  const { a, instances } = await startPair({ ttlMs: 100 });
-  const store = new GwyhKeyvStore(instances[0].node, { invalidateOnSet: false });
+  const { a, deployment } = await startPair({ ttlMs: 100 });
+  const store = new GwyhKeyvStore((await deployment.start({ service: 'shop', peers: [] })).node);
   vi.useFakeTimers({ toFake: ['Date', 'performance'] });
   await a.wrap('stale', () => 1, { staleMs: '1m' });
   for (let i = 0; i < 2_500; i++) await Promise.all([a.wrap(`${i}`, () => 1), store.set(`${i}`, 1, 100)]);
   await store.set('0', 2, 60_000);
   vi.advanceTimersByTime(500);
-  await vi.waitUntil(() => a.stats().entries + store.entries.entries.size <= 2, 10_000);
+  await vi.waitUntil(() => a.stats().entries + store.entries.shared.stats().entries <= 2, 10_000);
   expect([a.has('stale'), await store.get('0'), a.stats().evictions]).toEqual([true, 2, 0]);
 });
 

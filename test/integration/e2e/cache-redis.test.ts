@@ -33,14 +33,14 @@ async function startProxy(path, delayMs) {
   return `redis://127.0.0.1:${proxy.address().port}`;
 }
 
-/** A writer that is 150 ms from Redis, and two readers that are 1 ms from it. */
+/** A writer of another service that is 150 ms from Redis, and two readers that are 1 ms from it. */
 async function startCaches(options) {
   const redis = await startRedis(onTestFinished);
   const nodes = [];
   const caches = [];
   for (const delayMs of [150, 1, 1]) {
     const peers = nodes.map(({ address }) => `127.0.0.1:${address.port}`);
-    const node = new GwyhNode({ bind: '127.0.0.1:0', peers, logger });
+    const node = new GwyhNode({ bind: '127.0.0.1:0', peers, logger, service: delayMs > 1 ? 'admin' : 'shop' });
     onTestFinished(() => node.close());
     await node.start();
     const shared = createKeyv(await startProxy(redis, delayMs), { namespace: 'shop' });

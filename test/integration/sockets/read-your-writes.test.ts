@@ -44,12 +44,12 @@ describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
   }
 
   async function add(options) {
-    const node = await cluster.add({ logger: { log() {}, warn() {}, error() {} }, ...options });
-    return { node, cache: new GwyhCache(node), store: new GwyhKeyvStore(node, { invalidateOnSet: false }) };
+    const node = await cluster.add({ logger: { log() {}, warn() {}, error() {} }, service: 'shop', ...options });
+    return { node, cache: new GwyhCache(node), store: new GwyhKeyvStore(node) };
   }
 
   beforeAll(async () => {
-    writer = await add({ network: { ...udpNetwork, bind } });
+    writer = await add({ network: { ...udpNetwork, bind }, service: 'admin' });
     reader = await add(isEmulated ? EMULATED_READER : {});
     await cluster.ready();
     await writer.cache.invalidate('first', { confirm: true });

@@ -43,7 +43,7 @@ const OLDEST = {
   paths: { rxjs: ['./node_modules/rxjs/dist/types/index.d.ts'] },
 };
 /** What "npm install @nestjs/cache-manager cache-manager" gives. */
-const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@7', 'keyv@6'];
+const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@8', 'keyv@6'];
 
 const installWithout = directory => install(directory, ['--omit=optional', '--ignore-scripts']);
 const DEFAULT_SOCKET = process.platform === 'linux' ? /offloaded socket/ : /plain socket/;

@@ -3,7 +3,6 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BusClient } from '../../../lib/cache/bus/bus-client.js';
 import { InvalidationBus } from '../../../lib/cache/bus/invalidation-bus.js';
 import { LoadingCache } from '../../../lib/cache/api/loading-cache.js';
-import { OpenFills } from '../../../lib/cache/keyv/open-fills.js';
 import { RecentChanges } from '../../../lib/cache/keyv/recent-changes.js';
 import { RecentInvalidations } from '../../../lib/cache/entries/recent-invalidations.js';
 import { SharedLoads } from '../../../lib/cache/loading/shared-loads.js';
@@ -28,7 +27,7 @@ const THAW = ['flush after a freeze', BusClient, 'flushIfThawed', undefined];
 
 describe.each([
   ['GwyhCache', [['race guard', SharedLoads, 'isCurrent', true], FLUSH, THAW]],
-  ['GwyhKeyvStore', [['race guard', OpenFills, 'overtake', undefined], FLUSH]],
+  ['GwyhKeyvStore', [['race guard', RecentChanges, 'overtakes', false], FLUSH]],
   ['GwyhKeyvStore in front of a shared store', [['rechecks', RecentChanges, 'recheckAt', Infinity]]],
 ])('%s', (name, mechanisms) => {
   it.each(mechanisms)('has stale entries without the %s', async (_name, owner, method, result) => {

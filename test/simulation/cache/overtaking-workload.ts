@@ -2,6 +2,7 @@ import 'reflect-metadata';
 import { Keyv } from 'keyv';
 import { lastValueFrom } from 'rxjs';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { readThrough } from '../../support/nodes/cache-cluster.js';
 import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 import { startServer } from '../groups/servers.js';
 import { watchFlushes } from './flush-rule.js';
@@ -15,7 +16,7 @@ const decode = payload => JSON.parse(text(payload));
 function createCaches(node, hasWritten, replicas) {
   const { GwyhKeyvStore } = replicas.exportsOf(node);
   const cache = replicas.createCache(node, { ttlMs: Infinity, logger });
-  const keyv = new Keyv(new GwyhKeyvStore(node, { logger, sharedStoreLagMs: 0, invalidateOnSet: false }));
+  const keyv = new Keyv(new GwyhKeyvStore(node, { logger, sharedStoreLagMs: 0 }));
   return {
     cache,
     needlessFlushes: replicas.isOld(node) ? () => [] : watchFlushes(node, hasWritten),
@@ -30,7 +31,7 @@ function createCaches(node, hasWritten, replicas) {
       isCached: key => cache.has(key),
     },
     keyv: {
-      fill: key => keyv.set(key, 'old'),
+      fill: key => readThrough(keyv, key, () => 'old'),
       invalidate: key => keyv.delete(key),
       isCached: key => keyv.has(key),
     },

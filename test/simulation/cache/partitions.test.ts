@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { GwyhCache, GwyhKeyvStore, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
 import { GWYH_VISITOR, GwyhClosedError } from '../../../lib/runtime/index.js';
 import { internalsOf } from '../../../lib/runtime/node-internals.js';
+import { readThrough } from '../../support/nodes/cache-cluster.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const MINUTE = 60_000;
@@ -325,8 +326,8 @@ const READERS = {
     return (key, value) => cache.wrap(key, () => value);
   },
   GwyhKeyvStore(node) {
-    const store = new GwyhKeyvStore(node, { partitionTtlMs: '10s', invalidateOnSet: false, sharedStoreLagMs: 0 });
-    return async (key, value) => (await store.get(key)) ?? store.set(key, value).then(() => value);
+    const store = new GwyhKeyvStore(node, { partitionTtlMs: '10s', sharedStoreLagMs: 0 });
+    return (key, value) => readThrough(store, key, () => value);
   },
 };
 

@@ -2,6 +2,7 @@ import { createCache as createManager } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { readThrough } from '../../support/nodes/cache-cluster.js';
 import { createDeployment } from '../../support/nodes/deployment.js';
 import { watchFlushes } from './flush-rule.js';
 import { Replicas } from './replicas.js';
@@ -24,28 +25,25 @@ export const CACHES = {
   },
   /** Used as CacheInterceptor does: each miss loads, and then sets. */
   GwyhKeyvStore(node) {
-    const keyv = new Keyv(new GwyhKeyvStore(node, { logger, crashTtlMs, sharedStoreLagMs: 0 }));
+    const keyv = new GwyhKeyvStore(node, { logger, crashTtlMs, sharedStoreLagMs: 0 });
     return {
-      peek: key => peek(keyv, key),
-      wrap: async (key, load) => (await keyv.get(key)) ?? keyv.set(key, await load()),
+      peek: key => keyv.get(key),
+      wrap: (key, load) => readThrough(keyv, key, load),
       invalidate: key => keyv.delete(key),
-      invalidateTag: tag => keyv.delete(keysOf(tag)),
+      invalidateTag: tag => keyv.deleteMany(keysOf(tag)),
     };
   },
   'GwyhKeyvStore in front of a shared store'(node, shared) {
-    const store = new Keyv(new GwyhKeyvStore(node, { logger, crashTtlMs }));
+    const store = new GwyhKeyvStore(node, { logger, crashTtlMs });
     const cache = createManager({ stores: [store, new Keyv(shared.connect(node))] });
     return {
-      peek: key => peek(store, key),
+      peek: key => store.get(key),
       wrap: (key, load) => cache.wrap(key, load),
       invalidate: key => cache.del(key),
       invalidateTag: tag => cache.mdel(keysOf(tag)),
     };
   },
 };
-
-/** A `get()` that misses would open a fill. */
-const peek = async (keyv, key) => ((await keyv.has(key)) ? keyv.get(key) : undefined);
 
 /**
  * Reads and writes a database through the caches of 2 to 6 nodes at 0 to 30 % loss, during a short fault and one of
@@ -80,7 +78,9 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache, re
     }
   };
   async function join() {
-    const instance = await deployment.start(replicas.nextOptions());
+    // The Keyv store treats its replicas' invalidations differently from those of another service.
+    const service = instances.length % 3 === 1 ? 'admin' : 'shop';
+    const instance = await deployment.start({ service, ...replicas.nextOptions() });
     instance.node.serve('ask', request => request.end());
     const { node } = instance;
     known.set(node, new Set([node, ...node.members()].map(({ id }) => id)));

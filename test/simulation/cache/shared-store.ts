@@ -21,6 +21,8 @@ export class SharedStore {
         });
       });
     return {
+      capabilities: { expires: true },
+      deleteMany: keys => call(() => keys.map(key => rows.delete(key))),
       get: key => call(() => rows.get(key)),
       set: (key, data) => call(() => void (this.accepts(key, data) && rows.set(key, data))),
       delete: key => call(() => rows.delete(key)),

@@ -5,6 +5,9 @@ import { GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { startCaches } from '../../support/nodes/cache-cluster.js';
 import { SharedStore } from './shared-store.js';
 
+/** Each instance is a service of its own, since a replica would get the new value itself. */
+const ownService = host => ({ service: `service-${host}` });
+
 /** The writer's calls take `lagMs` to reach the shared store, the reader's 1 ms. */
 async function start(lagMs, options) {
   const {
@@ -12,7 +15,7 @@ async function start(lagMs, options) {
     deployment,
     network,
     instances,
-  } = await startCaches(2, node => new Keyv(new GwyhKeyvStore(node, options)));
+  } = await startCaches(2, node => new GwyhKeyvStore(node, options), ownService);
   const shared = new SharedStore(network, node => (node === instances[0].node ? lagMs : 1));
   const [writer, reader] = instances.map(({ node }, i) =>
     createCache({ stores: [stores[i], new Keyv(shared.connect(node))] }),
@@ -72,8 +75,10 @@ it.each([
   ['an unchanged value', 'old', {}, 4],
   ['an unchanged value with sharedStoreLagMs: 0', 'old', { sharedStoreLagMs: 0 }, 1],
 ])('the rechecks of %s end', async (_name, value, options, expected) => {
-  const { caches, deployment } = await startCaches(2, node =>
-    createCache({ stores: [new Keyv(new GwyhKeyvStore(node, options))] }),
+  const { caches, deployment } = await startCaches(
+    2,
+    node => createCache({ stores: [new GwyhKeyvStore(node, options)] }),
+    ownService,
   );
   await caches[1].wrap('k', () => 'old');
   await caches[0].del('k');
@@ -86,8 +91,10 @@ it.each([
 });
 
 it("a new value that follows the instance's own del() is loaded once", async () => {
-  const { caches, deployment } = await startCaches(2, node =>
-    createCache({ stores: [new Keyv(new GwyhKeyvStore(node))] }),
+  const { caches, deployment } = await startCaches(
+    2,
+    node => createCache({ stores: [new GwyhKeyvStore(node)] }),
+    ownService,
   );
   await caches[0].wrap('k', () => 'old');
   await caches[0].del('k');

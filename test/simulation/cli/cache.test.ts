@@ -1,4 +1,5 @@
 import { Keyv } from 'keyv';
+import { Keyv as Keyv5 } from 'keyv-5';
 import { describe, expect, it } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { watchInvalidations } from '../../../lib/cache/tools.js';
@@ -14,7 +15,7 @@ const key = (name, ...namespace) => ({ kind: 'key', name, namespace });
 const tag = (name, ...namespace) => ({ kind: 'tag', name, namespace });
 
 async function start(size, { loss = 0, cacheOptions = {}, nodeOptions = {} } = {}) {
-  const cluster = new NodeCluster(1, { conditions: { loss }, defaults: () => nodeOptions });
+  const cluster = new NodeCluster(1, { conditions: { loss }, defaults: () => ({ service: 'shop', ...nodeOptions }) });
   const caches = [];
   const nodes = await cluster.add(size, node => caches.push(new GwyhCache(node, cacheOptions)));
   await cluster.pass(6_000);
@@ -135,13 +136,12 @@ describe('invalidate', () => {
 
   it.each([
     ['no Keyv', store => store, []],
-    ["Keyv's default namespace", store => new Keyv({ store }), []],
+    ["Keyv 5's default namespace", store => new Keyv5({ store }), []],
     ['no namespace', store => new Keyv({ store, namespace: undefined }), []],
     ['a namespace', store => new Keyv({ store, namespace: 'http' }), ['http']],
-    ['a namespace and no key prefix', store => new Keyv({ store, namespace: 'http', useKeyPrefix: false }), ['http']],
   ])('drops a key of a store with %s', async (_title, wrap, namespace) => {
     const { nodes, visit } = await start(2);
-    const stores = nodes.map(node => wrap(new GwyhKeyvStore(node, { invalidateOnSet: false })));
+    const stores = nodes.map(node => wrap(new GwyhKeyvStore(node)));
     for (const store of stores) for (const name of ['/a?b=1', '/a']) await store.set(name, 'x');
     const { reports } = await (await visit()).drop(key('/a?b=1', ...namespace));
     expect(reports).toMatchObject(stores.map(() => ({ found: { entries: [{ type: 'GwyhKeyvStore' }] } })));

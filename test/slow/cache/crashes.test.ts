@@ -1,7 +1,7 @@
-import { Keyv } from 'keyv';
 import { describe, expect, it } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { cacheInternalsOf, transportInternalsOf } from '../../../lib/runtime/internal.js';
+import { readThrough as loadInto } from '../../support/nodes/cache-cluster.js';
 import { DNS_NAME, NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const ROWS = Array.from({ length: 100 }, (_, i) => `row:${i}`);
@@ -48,24 +48,14 @@ describe('after a replica has crashed', () => {
     ['5s', 22_000, 0],
     [Infinity, 60_000, 100],
   ])('a crashTtlMs of %s applies to the cache and the store', async (crashTtlMs, ms, old) => {
-    const { reader, writer, pass, read, countOld } = await start({ crashTtlMs });
-    const keyv = new Keyv(new GwyhKeyvStore(reader.node, { crashTtlMs }));
+    const { cluster, reader, writer, pass, read, countOld } = await start({ crashTtlMs });
+    const keyv = new GwyhKeyvStore(reader.node, { crashTtlMs });
     await read('old');
-    await Promise.all(ROWS.map(key => keyv.set(key, 'old')));
+    await cluster.outcome(Promise.all(ROWS.map(key => loadInto(keyv, key, () => 'old'))));
     writer.crash();
     await pass(ms);
     expect(await countOld()).toBe(old);
-    expect((await keyv.get(ROWS)).filter(Boolean)).toHaveLength(old);
-  });
-
-  it('a Keyv store caches a key again whose earlier miss was never filled', async () => {
-    const { reader, writer, pass } = await start();
-    const keyv = new Keyv(new GwyhKeyvStore(reader.node));
-    await keyv.get('k');
-    writer.crash();
-    await pass(50_000);
-    for (let i = 0; i < 3; i++) if ((await keyv.get('k')) === undefined) await keyv.set('k', 'new');
-    expect(await keyv.get('k')).toBe('new');
+    expect((await keyv.getMany(ROWS)).filter(Boolean)).toHaveLength(old);
   });
 
   it('an expired entry is served and refreshed for staleMs', async () => {
@@ -124,11 +114,12 @@ it("after a crash, a cache that is filled from another instance's cache drops an
 
 it('a load that takes longer than crashTtlMs, and what is built on it, is cached for that long after a crash', async () => {
   const { cluster, reader, writer, pass } = await start();
-  const keyv = new Keyv(new GwyhKeyvStore(reader.node, { maxLoadMs: '1m' }));
+  const keyv = new GwyhKeyvStore(reader.node, { maxLoadMs: '1m' });
+  await cluster.outcome(keyv.has('report'));
   const load = () => cluster.sleep(40_000).then(() => 'old');
   const read = () => cluster.outcome(Promise.all([reader.cache.wrap('report', () => 'new'), keyv.get('report')]));
   void reader.cache.wrap('report', load);
-  void keyv.get('report').then(async () => keyv.set('report', await load()));
+  void loadInto(keyv, 'report', load);
   await pass(1_000);
   writer.crash();
   await pass(34_000);

@@ -11,7 +11,7 @@ const PRELUDE = `
   import { GwyhCache, GwyhKeyvStore } from 'nestjs-gwyh/cache';
   import { GwyhNode } from 'nestjs-gwyh/node';
   import { VirtualNetwork } from 'nestjs-gwyh/testing';
-  const node = new GwyhNode({ network: new VirtualNetwork(), peers: [], logger: { log() {}, warn() {}, error() {} } });
+  const node = new GwyhNode({ network: new VirtualNetwork(), peers: [], service: 'shop', logger: { log() {}, warn() {}, error() {} } });
   await node.start();
   const options = { maxBytes: ${MAX_BYTES}, maxEntries: 10_000_000 };
   function usedBytes() {
@@ -51,8 +51,9 @@ it('a full cache takes at most 1.3 times maxBytes, whatever its values are', asy
       caches.push(cache);
       sizes[name] = await growthOf(1_500, i => cache.wrap('key:' + i, load));
     }
-    const store = new GwyhKeyvStore(node, { ...options, invalidateOnSet: false });
-    sizes.keyv = await growthOf(1_500, i => store.set('key:' + i, values.twoByte()));
+    const store = new GwyhKeyvStore(node, options);
+    sizes.keyv = await growthOf(1_500, async i => (await store.getRaw('key:' + i)) ?? store.set('key:' + i, values.twoByte()));
+    caches.push(store);
     console.log(JSON.stringify(sizes));`);
   expect(Object.keys(sizes)).toHaveLength(6);
   const shares = Object.entries(sizes).map(([name, bytes]) => [name, bytes / MAX_BYTES]);

@@ -36,3 +36,12 @@ export function gate() {
   const { promise, resolve: open } = Promise.withResolvers();
   return { promise, open };
 }
+
+/** Reads and fills a Keyv or a store as cache-manager's `wrap()` does, but shares no load between callers. */
+export async function readThrough(keyv, key, load) {
+  const hit = await keyv.getRaw(key);
+  if (hit !== undefined) return hit.value;
+  const value = await load();
+  await keyv.set(key, value);
+  return value;
+}

@@ -36,6 +36,9 @@ export class Instance {
     this.logger = { log() {}, warn, error: warn };
     this.network = {
       random: virtual.random,
+      get isPaused() {
+        return virtual.isPaused;
+      },
       now: () => virtual.now(),
       wallClock: () => virtual.wallClock(),
       resolve: name => virtual.resolve(name),

@@ -84,8 +84,14 @@ export async function installVersions(versions) {
       for (const path of ['package.json', 'dist/lib']) {
         cpSync(join(source, path), join(packageDirectory(version), path), { recursive: true });
       }
+      if (version === RELEASE) addKeyv5(packageDirectory(version));
     }),
   );
+}
+
+/** The release depends on it, and the checkout has Keyv 6. */
+function addKeyv5(directory) {
+  cpSync(join(ROOT, 'node_modules/keyv-5'), join(directory, 'node_modules/keyv'), { recursive: true });
 }
 
 /** The published build, because bundling can change names and the order in which modules load. */
@@ -96,11 +102,12 @@ async function buildWorkingTree() {
 
 /** A release never changes, so later runs reuse its build. */
 async function buildRelease() {
-  const directory = join(WORK, 'builds', `${COMMIT}-typescript-${compiler.version}`);
+  const directory = join(WORK, 'builds', `${COMMIT}-keyv-5-typescript-${compiler.version}`);
   if (existsSync(directory)) return directory;
   const partial = `${directory}.partial`;
   await extractRelease(partial, ['lib', 'package.json', 'tsconfig.json']);
   await compile(join(partial, 'lib'), '--noCheck');
+  addKeyv5(partial);
   renameSync(partial, directory);
   return directory;
 }

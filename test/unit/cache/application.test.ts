@@ -41,7 +41,9 @@ async function start(options = {}, providers = [Shop], size = 1) {
       logger: { warn: line => warnings.push(line) },
       ...(index === 0 && options),
     });
-    return Test.createTestingModule({ imports: [GwyhModule.forRoot(), cacheModule, Feature] }).compile();
+    return Test.createTestingModule({
+      imports: [GwyhModule.forRoot({ service: 'shop' }), cacheModule, Feature],
+    }).compile();
   });
   onTestFinished(() => cluster.close());
   await cluster.settle();

@@ -1,8 +1,7 @@
-import { Keyv } from 'keyv';
 import { describe, expect, it } from 'vitest';
 import { InvalidationBus } from '../../../lib/cache/bus/invalidation-bus.js';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
-import { gate, startLoad } from '../../support/nodes/cache-cluster.js';
+import { gate, readThrough, startLoad } from '../../support/nodes/cache-cluster.js';
 import { holdChannelMessages } from '../../support/nodes/late-channels.js';
 import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 
@@ -12,17 +11,11 @@ const CHANGED = '€'.repeat(100);
 const CACHES = {
   GwyhCache: (node, lagMs = 0) => new GwyhCache(node, { sourceLagMs: lagMs }),
   GwyhKeyvStore(node, lagMs = 0) {
-    const store = new GwyhKeyvStore(node, { sharedStoreLagMs: lagMs, invalidateOnSet: false });
-    const keyv = new Keyv(store);
-    async function fill(key, load) {
-      const value = await load();
-      await keyv.set(key, value);
-      return value;
-    }
+    const keyv = new GwyhKeyvStore(node, { sharedStoreLagMs: lagMs });
     return {
       keyv,
       has: key => keyv.has(key),
-      wrap: async (key, load) => (await keyv.get(key)) ?? fill(key, load),
+      wrap: (key, load) => readThrough(keyv, key, load),
       invalidate: key => keyv.delete(key),
     };
   },
@@ -31,7 +24,9 @@ const CACHES = {
 /** `overtake()` invalidates a key, and sends a request that arrives first. */
 async function start(create, lagMs) {
   const cluster = new NodeCluster(1);
-  const [from, to] = await cluster.add(2, node => node.serve('ask', request => request.end()));
+  const [from, to] = await cluster.add([{ service: 'admin' }, { service: 'shop' }], node =>
+    node.serve('ask', request => request.end()),
+  );
   const [writer, cache] = [create(from), create(to, lagMs)];
   await cluster.pass(500);
   for (const key of ['kept', CHANGED]) await cache.wrap(key, () => 'old');

@@ -1,4 +1,3 @@
-import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { createCache } from 'cache-manager';
@@ -8,10 +7,10 @@ afterEach(() => vi.restoreAllMocks());
 
 describe.each([
   ['GwyhCache', node => new GwyhCache(node)],
-  ['GwyhKeyvStore', node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node))] })],
+  ['GwyhKeyvStore', node => createCache({ stores: [new GwyhKeyvStore(node)] })],
 ])('%s', (_name, create) => {
   async function start() {
-    const { caches, deployment, instances, network } = await startCaches(2, create);
+    const { caches, deployment, instances, network } = await startCaches(2, create, { service: 'shop' });
     const usage = { user: 0, system: 0 };
     vi.spyOn(process, 'cpuUsage').mockImplementation(() => ({ ...usage }));
     await deployment.pass(1_000);

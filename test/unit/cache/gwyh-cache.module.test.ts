@@ -85,12 +85,12 @@ it("both caches warn through Nest's logger", async () => {
   const logger = new MemoryLogger();
   const previous = Logger.staticInstanceRef;
   onTestFinished(() => Logger.overrideLogger(previous));
-  const imports = [GwyhModule.forRoot({ network: new VirtualNetwork() }), GwyhCacheModule.forRoot()];
+  const imports = [GwyhModule.forRoot({ network: new VirtualNetwork(), service: 'shop' }), GwyhCacheModule.forRoot()];
   const app = await Test.createTestingModule({ imports }).setLogger(logger).compile();
   onTestFinished(() => app.close());
   await app.get(GwyhCache).wrap('k:undefined', () => 1);
-  expect(new GwyhKeyvStore(app.get(GwyhNode)).capabilities).toBeUndefined();
-  expect(logger.of('warn')).toEqual([expect.stringContaining('is not cached'), expect.stringContaining('Keyv 6')]);
+  await new GwyhKeyvStore(app.get(GwyhNode)).set('k', 1, 'soon');
+  expect(logger.of('warn')).toEqual([expect.stringContaining('is not cached'), expect.stringContaining('invalid TTL')]);
 });
 
 @Injectable()

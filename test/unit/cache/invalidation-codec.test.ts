@@ -18,6 +18,7 @@ const message = fc.record({
 
 it.each([
   ['cache', { kind: 'key', id: '/k' }, '0000 2f6b ff ff'],
+  ['keyv', { kind: 'key', id: '/k', source: ['s', 1, 0] }, '0100 2f6b ff ff 10 7320312030 ff'],
   ['cache', { kind: 'key', id: '/k', isFollowed: true }, '0000 2f6b ff ff 01'],
   ['cache', { kind: 'key', id: '/k', isFollowed: true, isParting: true }, '0000 2f6b ff ff 09'],
   ['cache', { kind: 'all', id: '' }, '0002 ff ff'],
@@ -29,8 +30,8 @@ it.each([
 it('reads what it wrote, whatever follows', async () => {
   await fc.assert(
     fc.property(message, fc.uint8Array(), (sent, trailing) => {
-      // The first further byte holds the flags, which mean nothing without this one.
-      if (!sent.invalidation.isFollowed) trailing[0] &= ~1;
+      // The first further byte holds the flags, which mean nothing without these two.
+      if (!sent.invalidation.isFollowed) trailing[0] &= ~0x11;
       expect(decode(Buffer.concat([encode(sent.topic, sent.invalidation), trailing]))).toEqual(sent);
     }),
   );

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ExpiringTable, releaseTime } from '../../../lib/cache/base/expiring-table.js';
 import { TaggedTable } from '../../../lib/cache/base/tagged-table.js';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
-import { startCaches, startPair } from '../../support/nodes/cache-cluster.js';
+import { readThrough, startCaches, startPair } from '../../support/nodes/cache-cluster.js';
 
 it('expired rows are released a few hundred at a time', () => {
   const table = new ExpiringTable({ maxEntries: Infinity, node: {}, now: () => 1 });
@@ -28,15 +28,15 @@ it('a tag that is dropped again during its release also drops the newer entries'
 });
 
 it('the entries of a cleared GwyhKeyvStore are all hidden at once, and released in steps', async () => {
-  const { caches } = await startCaches(2, node => new GwyhKeyvStore(node, { invalidateOnSet: false }));
+  const { caches } = await startCaches(2, node => new GwyhKeyvStore(node), { service: 'shop' });
   const [store] = caches;
   for (const key of MANY) await store.set(key, 'old', 0);
   void store.clear();
-  expect(store.entries.stats().entries).toBeGreaterThan(2_000);
+  expect(store.entries.shared.stats().entries).toBeGreaterThan(2_000);
   await store.set('3000', 'new', 0);
   expect(await store.hasMany(['3000', '3001', '3499'])).toEqual([true, false, false]);
-  await vi.waitUntil(() => store.entries.stats().entries <= 1, 10_000);
-  expect([await store.get('3000'), store.entries.stats().invalidated]).toEqual(['new', MANY.length]);
+  await vi.waitUntil(() => store.entries.shared.stats().entries <= 1, 10_000);
+  expect([await store.get('3000'), store.entries.shared.stats().invalidated]).toEqual(['new', MANY.length]);
 });
 
 it('lifetimes of up to a day share a few hundred release times, none of them early', () => {
@@ -54,19 +54,6 @@ it('a table gives up the memory of a burst once it is empty', () => {
   expect(table.rows === rows).toBe(false);
 });
 
-it('GwyhKeyvStore evicts beyond maxBytes, and a value that is too large still replaces the old one', async () => {
-  const warnings = [];
-  const options = { maxBytes: '1KiB', logger: { warn: line => warnings.push(line) } };
-  const { caches, settle } = await startCaches(2, node => new GwyhKeyvStore(node, options));
-  for (const key of 'abc') await Promise.all(caches.map(store => store.set(key, 'x'.repeat(400))));
-  expect(await caches[0].hasMany([...'abc'])).toEqual([false, true, true]);
-  await settle();
-  expect(await caches[0].set('c', 'x'.repeat(2_000))).toBe(false);
-  await settle();
-  for (const store of caches) expect(await store.hasMany([...'bc'])).toEqual([true, false]);
-  expect(warnings).toEqual([expect.stringMatching(/"c" is not cached.*"maxBytes"/)]);
-});
-
 const MIB = 2 ** 20;
 
 function limitContainer(bytes) {
@@ -79,11 +66,11 @@ it.each([
   [Infinity, 20],
 ])('in a container of 8 MiB, both caches with a maxBytes of %s keep %i values of 100 kB', async (maxBytes, kept) => {
   limitContainer(8 * MIB);
-  const { a, instances, warnings } = await startPair({ maxBytes });
-  const store = new GwyhKeyvStore(instances[0].node, { maxBytes });
+  const { a, deployment, warnings } = await startPair({ maxBytes });
+  const store = new GwyhKeyvStore((await deployment.start({ service: 'shop', peers: [] })).node, { maxBytes });
   const keys = Array.from({ length: 20 }, (_, i) => `${i}`);
   const value = 'x'.repeat(100_000);
-  for (const key of keys) await Promise.all([a.wrap(key, () => value), store.set(key, value)]);
+  for (const key of keys) await Promise.all([a.wrap(key, () => value), readThrough(store, key, () => value)]);
   expect([a.stats().entries, (await store.hasMany(keys)).filter(Boolean).length, warnings]).toEqual([kept, kept, []]);
 });
 

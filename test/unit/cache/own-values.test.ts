@@ -317,9 +317,8 @@ describe('a key that cannot tell two calls apart', () => {
   ])('%s is stored in the Keyv store: %s', async (name, isStored) => {
     const warnings = [];
     const logger = { warn: line => warnings.push(line) };
-    const { caches } = await startCaches(2, node =>
-      createCache({ stores: [new Keyv(new GwyhKeyvStore(node, { logger }))] }),
-    );
+    const create = node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node, { logger }))] });
+    const { caches } = await startCaches(2, create, { service: 'shop' });
     const values = [await caches[0].wrap(name, () => 1), await caches[0].wrap(name, () => 2)];
     expect([values, warnings]).toEqual(isStored ? [[1, 1], []] : [[1, 2], notCached('the key contains')]);
   });

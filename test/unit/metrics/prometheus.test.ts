@@ -13,7 +13,7 @@ let network, nodes, node, registry;
 
 beforeEach(async () => {
   network = new VirtualNetwork();
-  nodes = ['a', 'b', GWYH_VISITOR].map(zone => new GwyhNode({ network, logger, zone }));
+  nodes = ['a', 'b', GWYH_VISITOR].map(zone => new GwyhNode({ network, logger, zone, service: 'shop' }));
   [node] = nodes;
   registry = new Registry();
   await network.until(Promise.all(nodes.map(each => each.ready())));
@@ -91,7 +91,7 @@ it('reports each pattern with escaped labels and a cumulative histogram, also ac
   registerGwyhMetrics({ node: nodes[1] }, { registry });
   await network.until(node.request(name, new Uint8Array()));
   const labels =
-    'gwyh_cluster="default",gwyh_service="nestjs-gwyh",kind="request",direction="handled",pattern="say \\"a\\"\\n"';
+    'gwyh_cluster="default",gwyh_service="shop",kind="request",direction="handled",pattern="say \\"a\\"\\n"';
   const worker = await registry.getMetricsAsJSON();
   for (const [source, n] of [
     [registry, 1],

@@ -16,7 +16,7 @@ function record() {
 function createNode(options = {}) {
   const { calls, logger } = record();
   const network = new VirtualNetwork();
-  return { calls, logger, network, node: new GwyhNode({ network, logger, ...options }) };
+  return { calls, logger, network, node: new GwyhNode({ network, logger, service: 'shop', ...options }) };
 }
 
 class Client extends GwyhClientProxy {

@@ -33,7 +33,7 @@ export interface CacheStatus {
   readonly findings?: number;
   /** Values that were not stored, or were dropped by an invalidation that did not name them, by reason. Absent if none. */
   readonly uncached?: Readonly<Record<string, number>>;
-  /** Invalidations that this node has sent. The Keyv store also sends one for each `set()`. */
+  /** Invalidations that this node has sent. The Keyv store also sends one for each `set()` of state. */
   readonly invalidationsSent: number;
   /** Invalidations that other nodes have sent. */
   readonly invalidationsReceived: number;

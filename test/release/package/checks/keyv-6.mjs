@@ -1,4 +1,4 @@
-// The cache in an application that has Keyv 6 beside cache-manager 7.
+// The store in a new application, which has cache-manager 8 and Keyv 6.
 import assert from 'node:assert/strict';
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { NestFactory } from '@nestjs/core';
@@ -6,7 +6,7 @@ import { Keyv } from 'keyv';
 import { GwyhKeyvStore } from 'nestjs-gwyh/cache';
 import { GwyhNode } from 'nestjs-gwyh/node';
 
-const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [] });
+const node = new GwyhNode({ bind: '127.0.0.1:0', peers: [], service: 'shop' });
 await node.start();
 const warnings = [];
 const createStore = () => new GwyhKeyvStore(node, { logger: { warn: line => warnings.push(line) } });
@@ -21,7 +21,6 @@ assert.deepEqual(await cache.wrap('price', () => 'miss'), price);
 assert.deepEqual(warnings, []);
 
 const keyv = new Keyv({ store: createStore(), namespace: 'own' });
-assert.match(warnings.join(), /Keyv 6.*npm install keyv@5/);
 await keyv.set('user:1', price);
 const entries = [];
 for await (const entry of keyv.iterator()) entries.push(entry);

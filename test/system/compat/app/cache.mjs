@@ -1,10 +1,13 @@
 // The cache commands of instance.mjs.
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
-import { Keyv } from 'keyv';
+import { Keyv } from 'keyv-5';
 import { GwyhNode } from 'nestjs-gwyh';
 import { GwyhCache, GwyhCached, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
 
 const inCache = (view, key, tags) => ({ fill: () => view.wrap(key, () => 1, { tags }), has: () => view.has(key) });
+
+/** A replica gets the new value of a set(). A get() that misses would open a fill. */
+const holdsValue = async (keyv, key) => (await keyv.has(key)) && (await keyv.get(key)) === 'value';
 
 export const cacheModule = CacheModule.registerAsync({
   inject: [GwyhNode],
@@ -37,8 +40,8 @@ export function createCaches(app) {
   const [node, pages, cache, users] = [GwyhNode, CACHE_MANAGER, GwyhCache, Users].map(token => app.get(token));
   const store = new Keyv({ store: new GwyhKeyvStore(node) });
 
-  const inStore = key => ({ fill: () => store.set(key, 'value'), has: () => store.has(key) });
-  const inPages = key => ({ fill: () => pages.set(key, 'value'), has: () => pages.stores[0].has(key) });
+  const inStore = key => ({ fill: () => store.set(key, 'value'), has: () => holdsValue(store, key) });
+  const inPages = key => ({ fill: () => pages.wrap(key, () => 'value'), has: () => holdsValue(pages.stores[0], key) });
   const byKey = key => ({ ...inCache(cache, key), invalidate: options => cache.invalidate(key, options) });
 
   /** An entry for each way to invalidate one. */
@@ -52,7 +55,6 @@ export function createCaches(app) {
     }),
     everything: id => ({ ...inCache(cache, id), invalidate: options => cache.clear(options) }),
     keyvDelete: id => ({ ...inStore(id), invalidate: () => store.delete(id) }),
-    keyvSet: id => ({ ...inStore(id), invalidate: () => store.set(id, 'another value') }),
     keyvNamespacedDelete: id => ({ ...inPages(id), invalidate: () => pages.del(id) }),
     keyvNamespacedHashedDelete: id => ENTRIES.keyvNamespacedDelete(id.padEnd(300, '.')),
     keyvNamespacedSet: id => ({ ...inPages(id), invalidate: () => pages.set(id, 'another value') }),
@@ -76,6 +78,8 @@ export function createCaches(app) {
     read: (key, loaded) => cache.wrap(key, () => loaded),
     readMethod: (name, key, loaded) => users[name](key, loaded),
     invalidateKey: key => cache.invalidate(key, { confirm: true }),
+    setState: (key, value) => pages.set(key, value),
+    getState: async key => ((await pages.stores[0].has(key)) ? pages.get(key) : null),
     fill: (kind, id) => ENTRIES[kind](id).fill(),
     has: (kind, id) => ENTRIES[kind](id).has(),
 

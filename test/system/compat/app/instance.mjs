@@ -72,7 +72,7 @@ const COMMANDS = {
       : [createController(['traffic', PAYLOAD_PATTERN])];
     if (requests && serves) controllers.push(requests.createController(() => node));
     class AppModule {}
-    const imports = [GwyhModule.forRoot(options), ...(hasCache ? [cacheModule] : [])];
+    const imports = [GwyhModule.forRoot({ service: 'shop', ...options }), ...(hasCache ? [cacheModule] : [])];
     Module({ imports, controllers, providers: hasCache ? cacheProviders(cacheOptions) : [] })(AppModule);
     app = await NestFactory.create(AppModule, { logger: { log() {}, warn, error: warn }, abortOnError: false });
     [node, client, server] = [GwyhNode, GwyhClientProxy, GwyhServer].map(token => app.get(token));

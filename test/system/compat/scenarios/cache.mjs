@@ -6,7 +6,6 @@ import { CURRENT, runCommand, VERSIONS } from '../installations.mjs';
 export const INVALIDATIONS = [
   ...['key', 'hashedKey', 'tag', 'namespace', 'everything'].flatMap(kind => [{ kind }, { kind, confirm: true }]),
   { kind: 'keyvDelete' },
-  { kind: 'keyvSet' },
   ...['Delete', 'HashedDelete', 'Set', 'Clear'].map(way => ({ kind: `keyvNamespaced${way}` })),
 ];
 
@@ -56,7 +55,24 @@ export async function cache(cluster) {
       await checkInvalidation(cluster, writer, cluster.others(writer), invalidation);
   }
   await checkCommands(cluster, nodes);
+  await checkState(cluster, nodes);
   return `${nodes.length * INVALIDATIONS.length} invalidations`;
+}
+
+/** The releases share no state, but neither serves a value that the other has replaced. */
+async function checkState(cluster, nodes) {
+  const [old, current] = nodes;
+  await current.call('setState', 'k', 'first');
+  const [replica] = await cluster.add({ version: CURRENT });
+  const expectValues = expected =>
+    eventually(async () =>
+      assert.deepEqual(await Promise.all([old, current, replica].map(node => node.call('getState', 'k'))), expected),
+    );
+  await expectValues([null, 'first', 'first']);
+  await old.call('setState', 'k', 'second');
+  await expectValues(['second', null, null]);
+  await replica.call('setState', 'k', 'third');
+  await expectValues([null, 'third', 'third']);
 }
 
 /** The command line drops a key in both caches of both versions. */

@@ -3,7 +3,7 @@ import ts from 'typescript';
 import { CURRENT, entryPoints, readManifest, RELEASE, resolveDeclarations, VERSIONS } from '../installations.mjs';
 
 /** Names that are gone on purpose. One that the released manual shows needs a step in docs/upgrading.md. */
-const REMOVED = [];
+const REMOVED = ['nestjs-gwyh/cache type GwyhKeyvStoreOptions.invalidateOnSet'];
 
 const COMPILER_OPTIONS = { module: ts.ModuleKind.NodeNext, lib: ['lib.es2025.d.ts'], types: ['node'] };
 

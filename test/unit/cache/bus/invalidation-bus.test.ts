@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ALL, asParting, idOf, pathOf } from '../../../../lib/cache/base/invalidation.js';
 import { decode, encode } from '../../../../lib/cache/bus/invalidation-codec.js';
+import { collectKeys } from '../../../../lib/cache/bus/key-listing.js';
 import { watchInvalidations } from '../../../../lib/cache/bus/watch.js';
 import { GwyhCache, GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { transportInternalsOf } from '../../../../lib/runtime/internal.js';
@@ -32,7 +33,7 @@ async function receive(invalidation, topic = 'cache') {
 
 describe('an invalidation', () => {
   it('reaches only the caches of its type, and is counted unless it is a request', async () => {
-    const store = new GwyhKeyvStore(node, { invalidateOnSet: false });
+    const store = new GwyhKeyvStore(node);
     await store.set('k', 'old');
     const kept = [];
     for (const act of [() => cache.clear(), () => receive(ALL), () => ask('invalidate', encode('cache', ALL))]) {
@@ -229,18 +230,15 @@ describe('a list of keys', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const [slow] = await cluster.add(1);
-    const store = new GwyhKeyvStore(slow, { invalidateOnSet: false });
+    const store = new GwyhKeyvStore(slow);
     for (let i = 0; i < 200; i++) await store.set(String(i).padEnd(800), 1);
     clock.conditions = () => ({ latencyMs: 20 });
-    const keys = new Set();
-    const collecting = follow(partsOf(cache).client.bus.collectKeys(pathOf('', ''), keys));
+    const collecting = follow(collectKeys(node, pathOf('', ''), [slow.id]));
     let pauses = 0;
     for (; !collecting.isDone; pauses++) {
+      await clock.run(pauses === 0 ? 150 : 50);
       vi.advanceTimersByTime(1_999);
-      const { size } = keys;
-      await clock.runUntil(() => keys.size > size || collecting.isDone, 1_000);
     }
-    expect([pauses > 1, keys.size, vi.getTimerCount()]).toEqual([true, 200, 0]);
-    expect(collecting.value).toEqual(new Set([slow.id, node.id]));
+    expect([pauses > 1, collecting.value.size, vi.getTimerCount()]).toEqual([true, 200, 0]);
   });
 });

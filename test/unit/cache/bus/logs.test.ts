@@ -67,10 +67,9 @@ describe('a flush', () => {
 
 it('a partition is a warning only with partitionTtlMs, and its end is none', async () => {
   await cluster.add(2);
-  const caches = [new GwyhCache(node, { partitionTtlMs: 500 }), new GwyhKeyvStore(node)];
+  void [new GwyhCache(node, { partitionTtlMs: 500 }), new GwyhKeyvStore(node)];
   cluster.isolate(node);
   await cluster.pass(30_000, 1_000);
-  await caches[1].disconnect();
   clock.heal();
   await cluster.pass(60_000, 1_000);
   const lines = [warnings, logs].map(list => list.filter(line => line.includes('state "partitioned"')));
@@ -79,6 +78,7 @@ it('a partition is a warning only with partitionTtlMs, and its end is none', asy
     [
       expect.stringMatching(/^GwyhKeyvStore may miss invalidations.*"shop"/),
       expect.stringMatching(/^GwyhCache no longer waits/),
+      expect.stringMatching(/^GwyhKeyvStore no longer waits/),
     ],
   ]);
 });

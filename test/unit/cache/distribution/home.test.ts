@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Homes } from '../../../../lib/cache/distribution/homes.js';
-import { decodePacket, encodePacket } from '../../../../lib/cache/distribution/messages.js';
+import { decodePacket, encodePacket } from '../../../../lib/cache/base/packet.js';
 import { OwnLease } from '../../../../lib/cache/distribution/own-lease.js';
 import { GwyhCache } from '../../../../lib/cache/index.js';
 import { partsOf, startLab, times } from '../cache-lab.js';

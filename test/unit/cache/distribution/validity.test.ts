@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { decodePacket, encodePacket } from '../../../../lib/cache/distribution/messages.js';
+import { decodePacket, encodePacket } from '../../../../lib/cache/base/packet.js';
 import { Validity } from '../../../../lib/cache/distribution/validity.js';
 import { applyOwnOptions, basesOf, describeEntry } from '../../../../lib/cache/distribution/value-header.js';
 import { keyTag } from '../../../../lib/cache/entries/dependencies.js';

@@ -15,7 +15,7 @@ const KEYS = [`hex:${'0123456789abcdef'.repeat(4)}`];
 const withMethods = (...names) => Object.create(Object.fromEntries(names.map(name => [name, () => {}])));
 const codesOf = logger => logger.of('warn').map(line => /\[(\w+)\]$/.exec(line)[1]);
 const remote = () => new Keyv(withMethods('get', 'set', 'delete', 'clear'));
-const cacheable = (primary, secondary) => ({ primary, secondary, nonBlocking: false, disconnect() {} });
+const cacheable = (primary, secondary) => ({ primary, secondary, nonBlocking: false, on() {}, disconnect() {} });
 const withTtl = ttlMs => GwyhCacheModule.forRootAsync({ useFactory: () => ({ ttlMs }) });
 const withLogger = context => GwyhCacheModule.forRoot({ logger: new Logger(context) });
 const user = () => ({ provide: 'USER', inject: [GwyhCache], useFactory: () => ({}) });
@@ -30,7 +30,7 @@ describe.each([
 ])('with %s', (_, appOptions) => {
   async function start({ imports = [GwyhCacheModule.forRoot()], ...metadata }) {
     const logger = new MemoryLogger();
-    const root = moduleOf({ imports: [GwyhModule.forRoot({ logger }), ...imports], ...metadata });
+    const root = moduleOf({ imports: [GwyhModule.forRoot({ logger, service: 'shop' }), ...imports], ...metadata });
     const { apps } = await startCluster(1, () =>
       NestFactory.createApplicationContext(root, { logger: false, abortOnError: false, ...appOptions }),
     );

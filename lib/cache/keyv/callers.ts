@@ -1,0 +1,52 @@
+// Keyv's interface does not say why a key is read, so the store looks at the callers of a miss. What it does not
+// recognize counts as the application's own code, whose values are never dropped.
+
+/** From here through Keyv and cache-manager to `wrap()` or `CacheInterceptor`. */
+export const LIBRARY_FRAMES = 9;
+
+/** Reaches some of the application's functions too. */
+export const APPLICATION_FRAMES = 20;
+
+const CACHE_MODULE_FILE = /@nestjs[/\\+]cache-manager/;
+const CACHE_MANAGER_FILE = /node_modules[/\\]cache-manager[/\\]/;
+
+/** A framework's functions await all jobs alike. */
+const LIBRARY_FILE = /^node:|node_modules/;
+
+/** Who has missed a key. A `set()` by the first two stores a value that they can load again. */
+export type Reader = 'wrap' | 'interceptor' | 'application';
+
+export function captureCallers(limit: number): NodeJS.CallSite[] {
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  const holder: { stack?: NodeJS.CallSite[] } = {};
+  // Unlike `util.getCallSites()`, this includes the functions that await the present one. Nothing is formatted.
+  Reflect.set(Error, 'prepareStackTrace', (_error: Error, sites: NodeJS.CallSite[]) => sites);
+  Reflect.set(Error, 'stackTraceLimit', limit);
+  Error.captureStackTrace(holder, captureCallers);
+  const sites = holder.stack;
+  Reflect.set(Error, 'prepareStackTrace', prepareStackTrace);
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  return Array.isArray(sites) ? sites : [];
+}
+
+/** @param isRaw whether the store itself was asked for a value with its expiry, as only `wrap()` and `ttl()` do. */
+export function findReader(callers: readonly NodeJS.CallSite[], isRaw: boolean): Reader {
+  const sites = callers.slice(0, LIBRARY_FRAMES);
+  const names = sites.map(site => site.getFunctionName());
+  if (isRaw || sites.some((site, i) => names[i] === 'getRaw' && site.getTypeName() === 'Keyv'))
+    return names.includes('ttl') ? 'application' : 'wrap';
+  const index = names.indexOf('intercept');
+  if (index === -1 || names[index - 1] !== 'get') return 'application';
+  const site = sites[index]!;
+  const isInterceptor = site.getTypeName() === 'CacheInterceptor' || CACHE_MODULE_FILE.test(site.getFileName() ?? '');
+  return isInterceptor ? 'interceptor' : 'application';
+}
+
+/** Names those of the callers that could have the reader's `set()`, without holding on to them. */
+export function nameFunctions(callers: readonly NodeJS.CallSite[], reader: Reader): string[] {
+  const belongs = (file: string): boolean =>
+    reader === 'wrap' ? CACHE_MANAGER_FILE.test(file) : !LIBRARY_FILE.test(file);
+  return callers
+    .filter(site => belongs(site.getFileName() ?? 'node:'))
+    .map(site => `${site.getFileName()} ${site.getFunctionName()} ${site.getEnclosingLineNumber?.()}`);
+}

@@ -1,0 +1,166 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { LRUCache } from 'lru-cache';
+import type { HandlerEnclosure } from '../../shared/index.js';
+import { type Moment, momentOf } from '../base/moment.js';
+import {
+  APPLICATION_FRAMES,
+  captureCallers,
+  findReader,
+  LIBRARY_FRAMES,
+  nameFunctions,
+  type Reader,
+} from './callers.js';
+import type { RowTable } from './row-table.js';
+
+/** Bounds the open misses of one flow, and those that the store keeps by key. */
+const MAX_MISSES = 10_000;
+const MAX_MISSES_PER_HANDLER = 100_000;
+const MAX_STRAYS_PER_KEY = 100;
+
+/** A read that has found nothing, and whose `set()` has not come yet. */
+export interface Miss {
+  readonly owner: Misses;
+  readonly id: string;
+  readonly reader: Reader;
+  since: Moment;
+  /** The version clock and the table's floor at that time. */
+  turn: number;
+  floor: number;
+  /** The flow's miss before it. */
+  readonly previous: Miss | undefined;
+  readonly depth: number;
+  /** The functions that have awaited the read, and so do not inherit its flow. */
+  readonly awaitedBy: readonly string[];
+  isOpen: boolean;
+}
+
+/** The miss that a `set()` fills. */
+export interface Fill {
+  readonly miss: Miss;
+  /** Set if the flow does not show it. The `set()` may then belong to any of these, and `miss` is the oldest. */
+  readonly candidates?: readonly Miss[];
+}
+
+/**
+ * In a Nest handler, its last miss of each key. Elsewhere, the last miss of any key: each begins an async context, which
+ * its caller inherits unless the read came after an `await` in another function.
+ */
+const flows = new AsyncLocalStorage<Map<string, Miss> | Miss>();
+
+export function beginFlow(): HandlerEnclosure {
+  const flow = new Map<string, Miss>();
+  return { run: work => flows.run(flow, work), beforeReply: () => undefined, end: () => undefined };
+}
+
+/** Ties a `set()` to the miss that has caused it, so that a slow load does not overwrite a later change. */
+export class Misses {
+  /** The misses whose `set()` may come in another flow, the oldest first. */
+  private readonly strays = new LRUCache<string, Miss[]>({
+    maxSize: MAX_MISSES,
+    sizeCalculation: misses => misses.length,
+  });
+
+  constructor(
+    private readonly clock: { now(): number },
+    private readonly table: Pick<RowTable, 'clock' | 'floor'>,
+    private readonly maxLoadMs: number,
+  ) {}
+
+  /** Call before the read's first `await` if possible, so that its caller goes on in the new context. */
+  open(id: string, isRaw: boolean): Miss {
+    const flow = flows.getStore();
+    const isInHandler = flow instanceof Map;
+    const callers = captureCallers(isInHandler ? LIBRARY_FRAMES : APPLICATION_FRAMES);
+    let previous = isInHandler ? flow.get(id) : flow;
+    while (previous?.isOpen === false) previous = previous.previous;
+    if (previous?.depth === MAX_MISSES) previous = undefined;
+    const reader = findReader(callers, isRaw);
+    const miss: Miss = {
+      owner: this,
+      id,
+      reader,
+      ...this.now(),
+      previous,
+      depth: (previous?.depth ?? 0) + 1,
+      awaitedBy: isInHandler
+        ? []
+        : nameFunctions(
+            callers.filter(site => site.isAsync()),
+            reader,
+          ),
+      isOpen: true,
+    };
+    if (!isInHandler) flows.enterWith(miss);
+    else if (flow.size < MAX_MISSES_PER_HANDLER) flow.set(id, miss);
+    // The interceptor stores what an Observable emits, in the context of whatever makes it emit.
+    const mayStray = miss.reader === 'interceptor' || miss.awaitedBy.length > 0;
+    if (mayStray) this.strays.set(id, [...this.straysOf(id).slice(0, MAX_STRAYS_PER_KEY - 1), miss]);
+    return miss;
+  }
+
+  /** Call when a read that has waited turns out to miss. It has seen the changes until then. */
+  confirm(miss: Miss): void {
+    Object.assign(miss, this.now());
+  }
+
+  /** Closes the miss that a `set()` fills. Undefined if that is a plain write. */
+  claim(id: string): Fill | undefined {
+    const own = openMissesOfFlow(id).find(miss => miss.owner === this && this.isRecent(miss));
+    if (own !== undefined) {
+      own.isOpen = false;
+      return { miss: own };
+    }
+    const candidates = selectCallersOwn(this.straysOf(id));
+    if (candidates.length === 0) return undefined;
+    candidates.at(-1)!.isOpen = false;
+    return { miss: candidates[0]!, candidates };
+  }
+
+  /** After a hit or a `set()`, the flow knows the key, whatever it has missed before. A load still runs. */
+  supersede(id: string): void {
+    closeUnlessLoading(openMissesOfFlow(id));
+  }
+
+  /** The same after a deletion, which is also noticed outside the flow. Without an id, for all keys. */
+  supersedeByDeletion(id?: string): void {
+    const strays = id === undefined ? [...this.strays.values()].flat() : this.straysOf(id);
+    closeUnlessLoading([...openMissesOfFlow(id), ...selectCallersOwn(strays)]);
+  }
+
+  private now(): Pick<Miss, 'since' | 'turn' | 'floor'> {
+    return { since: momentOf(this.clock), turn: this.table.clock.tick(), floor: this.table.floor };
+  }
+
+  private straysOf(id: string): Miss[] {
+    return this.strays.peek(id)?.filter(miss => miss.isOpen && this.isRecent(miss)) ?? [];
+  }
+
+  private isRecent({ since }: Miss): boolean {
+    return this.clock.now() - since.at <= this.maxLoadMs;
+  }
+}
+
+/** The newest first. They may belong to other nodes, as in a test. */
+function openMissesOfFlow(id: string | undefined): Miss[] {
+  const flow = flows.getStore();
+  const misses: Miss[] = [];
+  const lasts = flow instanceof Map ? (id === undefined ? flow.values() : [flow.get(id)]) : [flow];
+  for (const last of lasts) {
+    for (let miss = last; miss !== undefined; miss = miss.previous)
+      if (miss.isOpen && miss.id === (id ?? miss.id)) misses.push(miss);
+  }
+  return misses;
+}
+
+/** The strays that may be the caller's: those of pages, and those that one of the calling functions has awaited. */
+function selectCallersOwn(strays: readonly Miss[]): Miss[] {
+  const callers = strays.length === 0 || flows.getStore() instanceof Map ? [] : captureCallers(APPLICATION_FRAMES);
+  const names = [...nameFunctions(callers, 'wrap'), ...nameFunctions(callers, 'application')];
+  return strays.filter(
+    ({ reader, awaitedBy }) => reader === 'interceptor' || awaitedBy.some(name => names.includes(name)),
+  );
+}
+
+function closeUnlessLoading(misses: readonly Miss[]): void {
+  for (const miss of misses) if (miss.reader === 'application') miss.isOpen = false;
+}

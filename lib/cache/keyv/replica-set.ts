@@ -1,0 +1,160 @@
+import { type GwyhNode, GwyhNoHandlerError, type IncomingRequest } from '../../runtime/index.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
+import { CACHE_NAMESPACE, digestOf, type MemberId } from '../base/invalidation.js';
+import { decodePage, PageWriter } from './pages.js';
+import { endsWithin, Peer, type PeerLink, SILENCE_MS } from './peer.js';
+import type { RowTable } from './row-table.js';
+import type { Row } from './row.js';
+
+/** Part of the requests' names, so that replicas with different formats share nothing. */
+const FORMAT = 1;
+
+/** After this time without an answer, ms, a request counts as lost. */
+export const REQUEST_TIMEOUT_MS = 5_000;
+
+/** Sending a loaded value to all replicas may take this many bytes. A larger one goes only to those that read it. */
+const MAX_FAN_OUT_BYTES = 65_536;
+
+export type RequestName = 'push' | 'fetch' | 'sync';
+
+/** What the replication needs of the store. */
+export interface Rows {
+  readonly table: RowTable;
+  receive(row: Row): void;
+  /** The row as others may have it, if they may. */
+  offer(row: Row): Row | undefined;
+}
+
+/** The other replicas of a service's store. Sends them changes, and exchanges single values with them. */
+export class ReplicaSet implements PeerLink {
+  /** Stands for the service on the wire. */
+  readonly service: string;
+  readonly peers = new Map<MemberId, Peer>();
+  private readonly fetches = new Map<string, Promise<void>>();
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly rows: Rows,
+    /** Called when a replica says that this one has missed changes. */
+    onBehind: (member: MemberId) => Promise<unknown>,
+  ) {
+    this.service = digestOf(`${FORMAT} ${node.instance.service}`).slice(0, 12);
+    this.serve('push', async request => {
+      if (request.payload.length === 0) await onBehind(request.from.id);
+      else this.receive(request.payload, request.from.id);
+      request.end();
+    });
+    this.serve('fetch', request => {
+      const page = new PageWriter(node);
+      const held = rows.table.peek(JSON.parse(Buffer.from(request.payload).toString()) as string);
+      const row = held && rows.offer(held);
+      if (row !== undefined) page.add(row);
+      request.end(page.encode());
+    });
+  }
+
+  get responsive(): Peer[] {
+    return [...this.peers.values()].filter(peer => !peer.isSilent);
+  }
+
+  get hasSilent(): boolean {
+    return this.responsive.length < this.peers.size;
+  }
+
+  add(id: MemberId): Peer {
+    return this.peers.getOrInsertComputed(id, () => new Peer(id, this.node, this));
+  }
+
+  /** Resolves when each replica has the row, or is silent. Undefined if there is none to wait for. */
+  send(row: Row): Promise<unknown> | undefined {
+    const sent = this.asPushed(row);
+    const awaited = new Set<Peer>();
+    const arrivals: Promise<unknown>[] = [];
+    for (const peer of this.peers.values()) {
+      const arrival = peer.send(sent);
+      if (arrival === undefined || peer.isSilent) continue;
+      awaited.add(peer);
+      arrivals.push(arrival.then(() => awaited.delete(peer)));
+    }
+    if (awaited.size === 0) return undefined;
+    return endsWithin(this.node, SILENCE_MS, Promise.all(arrivals)).then(() => {
+      for (const peer of awaited) peer.isSilent = true;
+    });
+  }
+
+  /** Leaves out a loaded value that is too large to send unasked. */
+  asPushed(row: Row): Row {
+    const isLarge = row.kind === 'loaded' && (row.value?.bytes ?? 0) * this.peers.size > MAX_FAN_OUT_BYTES;
+    return isLarge ? { ...row, value: undefined } : row;
+  }
+
+  /** Asks the row's holder for its value, and for state the other replicas too, while `isMissing()`. */
+  fetch({ id, kind, holder }: Row, isMissing: () => boolean): Promise<void> {
+    const ask = async (): Promise<void> => {
+      const others = kind === 'state' ? this.peers.keys() : [];
+      for (const member of new Set([holder!, ...others])) {
+        if (!isMissing()) return;
+        if (this.peers.get(member)?.isSilent) continue;
+        const reply = this.request('fetch', member, Buffer.from(JSON.stringify(id))).then(
+          payload => this.receive(payload, member),
+          () => undefined,
+        );
+        if (!(await endsWithin(this.node, SILENCE_MS, reply))) this.noteSilence(member);
+      }
+    };
+    return this.fetches.getOrInsertComputed(id, () => ask().finally(() => this.fetches.delete(id)));
+  }
+
+  noteSilence(member: MemberId): void {
+    const peer = this.peers.get(member);
+    if (peer === undefined) return;
+    peer.isSilent = true;
+    // Its answer to the reminder shows when it has recovered.
+    peer.fallBehind(this.node.clock.now());
+  }
+
+  receive(page: Uint8Array, from: MemberId): void {
+    const now = this.node.clock.now();
+    const toOwnClock = (sentAt: number): number => this.peers.get(from)?.toOwnClock(sentAt) ?? now;
+    for (const row of decodePage(page, from, now, toOwnClock)) this.rows.receive(row);
+  }
+
+  push(member: MemberId, payload: Uint8Array): Promise<unknown> {
+    return this.request('push', member, payload);
+  }
+
+  isAlive(member: MemberId): boolean {
+    return this.node.isRunning && this.node.members().some(({ id }) => id === member);
+  }
+
+  /** No name is advertised, because a replica that drains still serves HTTP, and needs the changes. */
+  serve(name: RequestName, handler: (request: IncomingRequest) => void | Promise<void>): void {
+    const options = { namespace: CACHE_NAMESPACE, advertise: false, answerWhileLeaving: name !== 'sync' };
+    cacheInternalsOf(this.node).serveReserved(this.nameOf(name), handler, options);
+  }
+
+  /** Resolves with `stranger` if the member has no store of this service. */
+  stream(
+    member: MemberId,
+    payload: Uint8Array,
+    next: (reply: Uint8Array) => void,
+  ): Promise<'complete' | 'stranger' | 'failed'> {
+    return new Promise(resolve => {
+      const error = (cause: Error): void => resolve(cause instanceof GwyhNoHandlerError ? 'stranger' : 'failed');
+      const observer = { next, error, complete: () => resolve('complete') };
+      this.node.requestStream(this.nameOf('sync'), payload, observer, optionsFor(member));
+    });
+  }
+
+  private async request(name: RequestName, member: MemberId, payload: Uint8Array): Promise<Uint8Array> {
+    return (await this.node.request(this.nameOf(name), payload, optionsFor(member))).payload;
+  }
+
+  private nameOf(name: RequestName): string {
+    return `store ${name} ${this.service}`;
+  }
+}
+
+function optionsFor(member: MemberId): { namespace: string; member: MemberId; timeoutMs: number } {
+  return { namespace: CACHE_NAMESPACE, member, timeoutMs: REQUEST_TIMEOUT_MS };
+}

@@ -1,0 +1,209 @@
+import { ExpiringTable, releaseTime } from '../base/expiring-table.js';
+import { asTombstone, compareVersions, isLive, type Row, VersionClock } from './row.js';
+
+/** Roughly the memory of a row without its key and value. */
+const ROW_BYTES = 900;
+
+/** A change is remembered for this long, and for the longer time while a replica may lack it, ms. */
+const MIN_MEMORY_MS = 60_000;
+export const MAX_MEMORY_MS = 3_600_000;
+
+/** On the wall clock. */
+type HeldRow = Row & { readonly releaseAt: number };
+
+export interface TableHost {
+  readonly node: { readonly isClosed: boolean; readonly clock: { now(): number } };
+  readonly counters: { invalidated: number };
+  /** Whether a replica may be running that does not get this one's changes. */
+  isApart(): boolean;
+  onEvicted(row: Row): void;
+}
+
+/** One priority of rows. It evicts nothing by itself. */
+class Shelf extends ExpiringTable<HeldRow> {
+  /** The rows that are no tombstones. */
+  values = 0;
+  heldBytes = 0;
+
+  constructor(
+    node: TableHost['node'],
+    private readonly onExpired: (row: Row) => void,
+    onDropped: (id: string, row: Row) => void,
+  ) {
+    super({ maxEntries: Infinity, maxBytes: Infinity, node, now: () => Date.now(), onDropped });
+  }
+
+  protected override expire(id: string): void {
+    this.onExpired(this.peek(id)!);
+  }
+
+  count(row: Row, sign: 1 | -1): void {
+    if (row.kind !== 'deleted') this.values += sign;
+    this.heldBytes += sign * sizeOf(row);
+  }
+
+  protected override index(id: string, row: HeldRow): void {
+    super.index(id, row);
+    this.count(row, 1);
+  }
+
+  protected override unindex(id: string, row: HeldRow): void {
+    super.unindex(id, row);
+    this.count(row, -1);
+  }
+}
+
+export function sizeOf({ id, key = '', value }: Pick<Row, 'id' | 'key' | 'value'>): number {
+  return ROW_BYTES + id.length + key.length + (value?.bytes ?? 0);
+}
+
+/** One replica's rows. Replicas that have merged the same rows hold the same, in whichever order they came. */
+export class RowTable {
+  readonly clock = new VersionClock();
+  /** The sums of the limits of the node's stores. */
+  maxEntries = 0;
+  maxBytes = 0;
+  evictions = 0;
+  /** The highest stamp of the rows that this replica, or one that it has met, has forgotten. */
+  floor = 0;
+  /** Evicted in the order of its writes, so that all replicas lose the same. */
+  private readonly state: Shelf;
+  /** Loaded values and tombstones. They go first, the least recently used before the others. */
+  private readonly expendable: Shelf;
+  private readonly clears = new Map<string, Row>();
+
+  constructor(private readonly host: TableHost) {
+    const onCleared = (_id: string, row: Row): void => {
+      host.counters.invalidated += Number(isLive(row));
+    };
+    this.state = new Shelf(host.node, row => this.expire(row), onCleared);
+    this.expendable = new Shelf(host.node, row => this.expire(row), onCleared);
+  }
+
+  get size(): number {
+    return this.state.values + this.expendable.values;
+  }
+
+  get bytes(): number {
+    return this.state.heldBytes + this.expendable.heldBytes;
+  }
+
+  /** Also marks the row as recently used. */
+  get(id: string): Row | undefined {
+    return this.state.peek(id) ?? this.expendable.get(id);
+  }
+
+  peek(id: string): HeldRow | undefined {
+    return this.state.peek(id) ?? this.expendable.peek(id);
+  }
+
+  hasTag(tag: string): boolean {
+    return this.state.hasTag(tag) || this.expendable.hasTag(tag);
+  }
+
+  /** The stamp for a fill: that of the key's last write, or a higher one that is as good. */
+  lastStamp(id: string, tag: string, floor: number): number {
+    return Math.max(this.peek(id)?.stamp ?? 0, this.clears.get(tag)?.stamp ?? 0, floor);
+  }
+
+  /** Returns false if the table has the same or something newer. */
+  merge(row: Row): boolean {
+    this.clock.observe(Math.max(row.stamp, row.turn));
+    const clear = this.clears.get(row.tags[0]);
+    if (clear !== undefined && row.stamp < clear.stamp) return false;
+    if (row.kind === 'cleared') return this.clear(row);
+    const held = this.peek(row.id);
+    const order = held === undefined ? 1 : compareVersions(row, held);
+    const addsValue = held?.value === undefined && (row.value !== undefined || held?.kind !== 'deleted');
+    if (order < 0 || (order === 0 && !addsValue)) return false;
+    if (row.kind === 'deleted' && held !== undefined && isLive(held)) this.host.counters.invalidated++;
+    this.put(row);
+    this.makeRoom();
+    return true;
+  }
+
+  /** Drops a loaded value from this replica only. Its version stays. */
+  unload(row: Row): void {
+    this.host.counters.invalidated++;
+    this.expendable.count(row, -1);
+    row.kind = 'deleted';
+    row.value = undefined;
+    this.expendable.count(row, 1);
+  }
+
+  forget({ id, stamp }: Row): void {
+    this.floor = Math.max(this.floor, stamp);
+    this.state.delete(id);
+    this.expendable.delete(id);
+  }
+
+  /** The rows of now, the oldest first. Each is looked up when its turn comes, so the caller may pause. */
+  *rows(): Generator<Row> {
+    const ids = [...this.expendable.oldestIds(), ...this.state.oldestIds()];
+    yield* this.clears.values();
+    for (const id of ids) {
+      const row = this.peek(id);
+      if (row !== undefined) yield row;
+    }
+  }
+
+  loadedRows(): Row[] {
+    const rows = Array.from(this.expendable.oldestIds(), id => this.expendable.peek(id));
+    return rows.filter((row): row is HeldRow => row?.kind === 'loaded');
+  }
+
+  liveRows(tag: string): Row[] {
+    const shelves = [this.state, this.expendable];
+    return shelves.flatMap(shelf => shelf.select({ kind: 'tag', id: tag }).map(id => shelf.peek(id)!)).filter(isLive);
+  }
+
+  *ids(kind: 'key' | 'tag'): Generator<string> {
+    for (const shelf of [this.state, this.expendable])
+      for (const id of shelf.ids(kind)) if (kind === 'tag' || isLive(shelf.peek(id)!)) yield id;
+  }
+
+  private put(row: Row): void {
+    const now = Date.now();
+    const [shelf, other] = row.kind === 'state' ? [this.state, this.expendable] : [this.expendable, this.state];
+    other.delete(row.id);
+    shelf.set(row.id, {
+      ...row,
+      releaseAt: releaseTime(now, row.kind === 'deleted' ? now + MIN_MEMORY_MS : row.expiresAt),
+    });
+  }
+
+  /** A tombstone stays for as long as a replica could bring an older value back. */
+  private expire(row: Row): void {
+    const ageMs = this.host.node.clock.now() - row.since.at;
+    if (ageMs < (this.host.isApart() ? MAX_MEMORY_MS : MIN_MEMORY_MS)) this.put(asTombstone(row));
+    else this.forget(row);
+  }
+
+  private clear(clear: Row): boolean {
+    if (clear.stamp === this.clears.get(clear.id)?.stamp) return false;
+    this.clears.set(clear.id, clear);
+    for (const shelf of [this.state, this.expendable]) {
+      const mayHaveNewer = this.clock.last > clear.stamp;
+      const rows = mayHaveNewer ? shelf.select({ kind: 'tag', id: clear.id }).map(id => shelf.peek(id)!) : [];
+      shelf.dropTags([clear.id]);
+      for (const row of rows) if (row.stamp >= clear.stamp) shelf.set(row.id, row);
+    }
+    return true;
+  }
+
+  private makeRoom(): void {
+    const isFull = (): boolean => this.size > this.maxEntries || this.bytes > this.maxBytes;
+    for (const shelf of [this.state, this.expendable]) if (isFull()) shelf.releaseDropped(Infinity);
+    while (isFull()) {
+      // A tombstone takes memory, but is no entry.
+      const canSpare = this.bytes > this.maxBytes ? this.expendable.size > 0 : this.expendable.values > 0;
+      const shelf = canSpare ? this.expendable : this.state;
+      const [id] = shelf.oldestIds();
+      const row = shelf.peek(id!)!;
+      this.forget(row);
+      if (!isLive(row)) continue;
+      this.evictions++;
+      this.host.onEvicted(row);
+    }
+  }
+}

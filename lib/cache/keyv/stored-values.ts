@@ -1,0 +1,125 @@
+import { serialize } from 'node:v8';
+import { LRUCache } from 'lru-cache';
+import type { Class } from '../base/cache-options.js';
+import { estimateBytes } from '../base/estimate-bytes.js';
+import { digestOf } from '../base/invalidation.js';
+import { typeOf } from '../values/classes.js';
+import { classify } from '../values/classify.js';
+import { Snapshot } from '../values/snapshot.js';
+import { type EncodedValue, type Refusal, ValueCodec } from '../values/value-codec.js';
+import type { StoredValue } from './row.js';
+
+/** Copying a small value is quicker than decoding it. These limits count the bytes of its encoded form. */
+const MAX_SNAPSHOT_BYTES = 65_536;
+const ALL_SNAPSHOTS_BYTES = 2_097_152;
+const MIN_SNAPSHOT_BYTES = 256;
+
+/** A minifier gives a shorter name to another class in the next build. */
+const MIN_NAME_LENGTH = 3;
+
+/** What V8 serializes as it is. By name, because Jest has its own copies. */
+const DATA_CLASS = /^(Object|Array|Date|Map|Set|RegExp|ArrayBuffer|Buffer|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
+
+const TOO_LARGE = 'It is larger than "maxMessageBytes". Raise that, or store smaller parts.';
+
+export interface Encoding {
+  readonly value: StoredValue;
+  /** Why the value cannot travel, with the remedy. */
+  readonly obstacle?: string;
+  /** A class that the other replicas may not know. */
+  readonly unlisted?: Class | undefined;
+}
+
+/** Converts values to the form in which the store holds and sends them. Each read gets a copy of its own. */
+export class StoredValues {
+  private readonly codec: ValueCodec;
+  private readonly listed = new Set<Class>();
+  private readonly snapshots = new LRUCache<StoredValue, Snapshot>({
+    maxSize: ALL_SNAPSHOTS_BYTES,
+    sizeCalculation: (_snapshot, { bytes }) => Math.max(bytes, MIN_SNAPSHOT_BYTES),
+  });
+
+  constructor(private readonly maxMessageBytes: number) {
+    this.codec = new ValueCodec([], maxMessageBytes);
+  }
+
+  list(classes: readonly Class[]): void {
+    for (const type of classes) {
+      this.listed.add(type);
+      this.codec.classes.add(type, type.name.length < MIN_NAME_LENGTH ? undefined : type.name);
+    }
+  }
+
+  /** Learns the value's classes. Returns the reason as a clause if it cannot even be copied. */
+  encode(key: string, value: unknown, maxBodyBytes: number): Encoding | string {
+    const plain = this.encodePlain(value);
+    if (plain !== undefined && plain.body.length <= maxBodyBytes) return { value: storedForm(plain) };
+    const snapshot = typeof value === 'object' && value !== null ? Snapshot.of(value) : snapshotOfPrimitive(value);
+    if (typeof snapshot === 'string') return snapshot;
+    const types = [...snapshot.prototypes].map(prototype => (prototype === null ? Object : typeOf(prototype)));
+    const classes = types.filter(type => !DATA_CLASS.test(type?.name ?? ''));
+    for (const type of classes) if (type !== undefined) this.codec.classes.add(type);
+    // Data without classes hides no fields, so it may arrive thawed, or with a prototype that it lacked.
+    const data = classes.length === 0 ? this.encodeData(value) : undefined;
+    const encoded: EncodedValue | Refusal = data ?? this.codec.encode(key, value, undefined);
+    if ('body' in encoded && encoded.body.length <= maxBodyBytes)
+      return { value: storedForm(encoded), unlisted: classes.find(type => !this.listed.has(type!)) };
+    const obstacle = (encoded as Refusal).obstacle?.replace(', or set "distribute: false"', '') ?? TOO_LARGE;
+    return { value: { snapshot, bytes: estimateBytes(value, Infinity) + snapshot.overheadBytes }, obstacle };
+  }
+
+  /** Undefined if this replica does not know one of the value's classes. */
+  decode(stored: StoredValue): unknown {
+    const snapshot = stored.snapshot ?? this.snapshots.get(stored);
+    if (snapshot !== undefined) return snapshot.copy();
+    const value = this.codec.decode(stored as EncodedValue, undefined);
+    if (typeof value !== 'object' || value === null || stored.bytes > MAX_SNAPSHOT_BYTES) return value;
+    const taken = Snapshot.of(value);
+    if (typeof taken !== 'string') this.snapshots.set(stored, taken);
+    return value;
+  }
+
+  private encodePlain(value: unknown): EncodedValue | undefined {
+    try {
+      return classify(value, this.codec.classes, this.maxMessageBytes) === 'plain' ? this.encodeData(value) : undefined;
+    } catch {
+      // A proxy may refuse inspection.
+      return undefined;
+    }
+  }
+
+  private encodeData(value: unknown): EncodedValue | undefined {
+    try {
+      return { body: serialize([value]) };
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+/** Hashes what Keyv would serialize, as release 0.16.0 does. Undefined if equal texts would not show equal values. */
+export function digestOfValue(value: unknown, { isText }: StoredValue): string | undefined {
+  if (isText) return digestOf(value as string);
+  try {
+    return digestOf(`{"value":${JSON.stringify(value, refuseInstance)}`);
+  } catch {
+    return undefined;
+  }
+}
+
+function refuseInstance(this: Record<string, unknown>, name: string, json: unknown): unknown {
+  const part = this[name];
+  const type = typeof part === 'object' && part !== null ? part.constructor?.name : 'Object';
+  if (type !== 'Object' && type !== 'Array' && type !== 'Date') throw new TypeError('Not plain data');
+  return json;
+}
+
+/** The serializer's buffer has room to spare. */
+function storedForm({ body, fingerprint }: EncodedValue): StoredValue {
+  return { body: new Uint8Array(body), fingerprint, bytes: body.length };
+}
+
+/** For a string that is too large to travel, and for a symbol or function, which is no data. */
+function snapshotOfPrimitive(value: unknown): Snapshot | string {
+  return typeof value === 'string' ? Snapshot.of(value as never) : `it is a ${typeof value}`;
+}

@@ -1,0 +1,165 @@
+import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
+import type { MemberId } from '../base/invalidation.js';
+import { decodePacket, encodePacket } from '../base/packet.js';
+import { PageWriter } from './pages.js';
+import { endsWithin, pause, RETRY_MS, SILENCE_MS } from './peer.js';
+import { REQUEST_TIMEOUT_MS, type ReplicaSet, type Rows } from './replica-set.js';
+import type { Row } from './row.js';
+
+/** The event loop gets a turn after this many rows or bytes of a listing. */
+const ROWS_PER_TURN = 2_000;
+const BYTES_PER_TURN = 1_048_576;
+
+/** What a replica asks for, beyond what the other knows it to lack. */
+export interface SyncScope {
+  /** The rows that are this recent, ms. */
+  readonly maxAgeMs?: number;
+  /** Limits those to one writer's. */
+  readonly writer?: MemberId;
+  /** Otherwise only versions are listed, and the caller fetches the values that it lacks. */
+  readonly withValues?: boolean;
+}
+
+interface Question extends SyncScope {
+  readonly hasCopy: boolean;
+}
+
+/** The first reply. Pages follow. */
+interface Greeting {
+  readonly hasCopy: boolean;
+  readonly time: number;
+  readonly floor: number;
+  readonly peers: readonly MemberId[];
+}
+
+/** One exchange with a member, including its repetitions. */
+export interface Exchange {
+  /** Resolves with whether all rows have come. Never rejects. */
+  done: Promise<boolean>;
+  /** How many replies have come. */
+  replies: number;
+}
+
+/**
+ * Makes two replicas known to each other, and sends one the rows that it may lack. This is the only repair: it serves a
+ * new replica, one that was paused or cut off, and those that a writer has not reached before it died.
+ */
+export class Sync {
+  /** Whether this replica has got its first copy, or has given that up. */
+  hasCopy = false;
+  /** The first exchanges with members that may be replicas. */
+  readonly meetings = new Map<MemberId, Exchange>();
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly rows: Rows,
+    private readonly replicas: ReplicaSet,
+  ) {
+    replicas.serve('sync', request => this.serve(request));
+  }
+
+  /** Finds out whether a member is a replica. */
+  meet(member: MemberId): void {
+    if (member === this.node.id || this.meetings.has(member)) return;
+    const exchange = this.ask(member, {});
+    this.meetings.set(member, exchange);
+    void exchange.done.then(() => this.meetings.delete(member));
+  }
+
+  /** Repeats the request until it has succeeded, or the member has gone. */
+  ask(member: MemberId, scope: SyncScope): Exchange {
+    const exchange: Exchange = { done: Promise.resolve(false), replies: 0 };
+    const repeat = async (): Promise<boolean> => {
+      let result = await this.askOnce(member, scope, exchange);
+      while (result === 'failed' && !this.node.isClosed) {
+        await pause(this.node, RETRY_MS);
+        if (!this.replicas.isAlive(member)) break;
+        // The member may take the rows of the failed attempt for delivered.
+        result = await this.askOnce(member, { maxAgeMs: Infinity, withValues: scope.withValues ?? false }, exchange);
+      }
+      return result === 'complete';
+    };
+    exchange.done = repeat();
+    return exchange;
+  }
+
+  /** Resolves with whether the exchange has ended before the member fell silent, and before the deadline. */
+  async follow(exchange: Exchange, deadline: number): Promise<boolean> {
+    for (let seen = -1; seen < exchange.replies && this.node.clock.now() < deadline;) {
+      seen = exchange.replies;
+      if (await endsWithin(this.node, SILENCE_MS, exchange.done)) return true;
+    }
+    return false;
+  }
+
+  private askOnce(member: MemberId, scope: SyncScope, exchange: Exchange): ReturnType<ReplicaSet['stream']> {
+    let isGreeted = false;
+    const question: Question = { ...scope, hasCopy: this.hasCopy };
+    return this.replicas.stream(member, encodePacket(question), reply => {
+      exchange.replies++;
+      if (isGreeted) return this.replicas.receive(reply, member);
+      isGreeted = true;
+      const { hasCopy, time, floor, peers } = decodePacket<Greeting>(reply).message;
+      this.rows.table.clock.observe(time);
+      this.rows.table.floor = Math.max(this.rows.table.floor, floor);
+      this.admit(member, hasCopy);
+      for (const other of peers) if (!this.replicas.peers.has(other)) this.meet(other);
+    });
+  }
+
+  /** A new peer has not been sent this replica's changes. Two that have their copies have lived apart. */
+  private admit(member: MemberId, hasCopy: boolean): void {
+    const isNew = !this.replicas.peers.has(member);
+    const peer = this.replicas.add(member);
+    peer.hasCopy = hasCopy;
+    // A new replica copies the older rows. Recent ones may still be on their way to its source.
+    const recently = this.node.clock.now() - REQUEST_TIMEOUT_MS;
+    if (isNew) peer.fallBehind(hasCopy && this.hasCopy ? -Infinity : recently);
+  }
+
+  private async serve(request: IncomingRequest): Promise<void> {
+    const { hasCopy, maxAgeMs = 0, writer, withValues } = decodePacket<Question>(request.payload).message;
+    const member = request.from.id;
+    this.admit(member, hasCopy);
+    const peer = this.replicas.add(member);
+    const { behindSince } = peer;
+    // Changes are pushed again from here on, so the listing leaves no gap.
+    peer.behindSince = Infinity;
+    if (maxAgeMs > 0 && writer === undefined) peer.recoverFromPause();
+    const askedSince = this.node.clock.now() - maxAgeMs;
+    const isWanted = (row: Row): boolean =>
+      row.since.at >= behindSince ||
+      (maxAgeMs > 0 && row.since.at >= askedSince && (writer ?? row.writer) === row.writer);
+    const peers = this.replicas.responsive.map(({ id }) => id);
+    const greeting: Greeting = {
+      hasCopy: this.hasCopy,
+      time: this.rows.table.clock.last,
+      floor: this.rows.table.floor,
+      peers,
+    };
+    request.write(encodePacket(greeting));
+    if (behindSince !== Infinity || maxAgeMs > 0) await this.list(request, isWanted, withValues);
+    if (request.isCancelled && behindSince !== Infinity) peer.fallBehind(behindSince);
+    request.end();
+  }
+
+  private async list(request: IncomingRequest, isWanted: (row: Row) => boolean, withValues = false): Promise<void> {
+    let page = new PageWriter(this.node);
+    let work = 0;
+    for (const held of this.rows.table.rows()) {
+      const offered = isWanted(held) ? this.rows.offer(held) : undefined;
+      const row = offered && (withValues ? this.replicas.asPushed(offered) : { ...offered, value: undefined });
+      if (row !== undefined && !page.add(row)) {
+        if (!request.write(page.encode())) await request.drained();
+        page = new PageWriter(this.node);
+        page.add(row);
+      }
+      work += 1 / ROWS_PER_TURN + (row?.value?.bytes ?? 0) / BYTES_PER_TURN;
+      if (work < 1) continue;
+      work = 0;
+      await pause(this.node, 1);
+      if (request.isCancelled) return;
+    }
+    if (page.rows.length > 0) request.write(page.encode());
+  }
+}

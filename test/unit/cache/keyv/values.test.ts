@@ -1,0 +1,102 @@
+import { Exclude, instanceToPlain } from 'class-transformer';
+import { expect, it } from 'vitest';
+import { createStoreCluster, readAll } from '../../../support/nodes/store-cluster.js';
+
+class Account {
+  name = 'a';
+  @Exclude() hash = 'secret';
+}
+
+class Document {
+  #fields = { hash: 'secret' };
+  toJSON() {
+    return this.#fields;
+  }
+}
+
+function cycle() {
+  const root = { children: [] };
+  root.children.push({ root });
+  return root;
+}
+
+async function start(options = {}) {
+  const cluster = createStoreCluster();
+  const replicas = await cluster.startReplicas(2, options);
+  const set = (value, ttl = undefined) => replicas[0].call(() => replicas[0].store.set('k', value, ttl));
+  return { cluster, replicas, set, read: () => readAll(replicas, 'k') };
+}
+
+it('each read gives a copy of what was stored', async () => {
+  const { cluster, set, read } = await start({ store: { classes: [Account] } });
+  const primitives = [null, 0, false, '', ':text', '{"value":1}', '\ud800', 5n, Infinity];
+  const objects = [new Date(1), Buffer.of(1), new Map([[1, new Set([2])]]), cycle(), { value: 5, expires: 1 }];
+  for (const value of [...primitives, ...objects, [new Account()]]) {
+    await set(value);
+    expect([await read(), await read()].flat()).toStrictEqual(Array(4).fill(value));
+  }
+  for (const [account] of await read()) account.name = 'changed by a reader';
+  expect(instanceToPlain(await read())).toEqual([[{ name: 'a' }], [{ name: 'a' }]]);
+  await set(Object.freeze(Object.assign(Object.create(null), { id: 1 })));
+  expect(await read()).toEqual([{ id: 1 }, { id: 1 }]);
+  expect(cluster.warnings).toEqual([]);
+});
+
+it('a replica misses a class that it does not know, and state with it draws a warning at once', async () => {
+  const { cluster, replicas, set, read } = await start();
+  await replicas[0].call(cache => cache.wrap('k', () => new Account()));
+  expect([await read(), cluster.warnings]).toStrictEqual([[new Account(), undefined], []]);
+  await set({ account: new Account() });
+  expect(cluster.warnings).toEqual([expect.stringMatching(/"Account".*"classes"/)]);
+  await replicas[1].call(cache => cache.wrap('other', () => new Account()));
+  expect(await read()).toStrictEqual(Array(2).fill({ account: new Account() }));
+});
+
+it('state with a listed class outlasts a change of its code', async () => {
+  const { cluster, set } = await start({ store: { classes: [Account] } });
+  await set(new Account());
+  const Next = class Account {
+    greet = () => 'new';
+  };
+  const next = await cluster.startReplica({ store: { classes: [Next] } });
+  expect(await next.call(cache => cache.get('k'))).toBeInstanceOf(Next);
+});
+
+it.each([
+  ['private fields', [new Document()], undefined, 'uncopyable'],
+  ['a function', { run() {} }, undefined, 'uncopyable'],
+  ['more than maxBytes', 'x'.repeat(50_000), undefined, 'size'],
+  ['NaN as its TTL', 1, Number.NaN, 'invalid-ttl'],
+  ['a word as its TTL', 1, 'soon', 'invalid-ttl'],
+])('a value with %s is not stored, and removes the old one everywhere', async (_name, value, ttl, reason) => {
+  const { cluster, set, read } = await start({ store: { maxBytes: 20_000 } });
+  await set('old');
+  expect([await set(value, ttl), await read()]).toEqual([false, [undefined, undefined]]);
+  expect(cluster.warnings).toEqual([expect.stringContaining(`reason: ${reason}`)]);
+});
+
+it.each([
+  ['is too large to send', 'x'.repeat(20_000), /"maxMessageBytes"/],
+  ['has a hidden property', Object.defineProperty(new Account(), 'salt', { value: 1 }), /not enumerable/],
+])('state that %s stays on its replica, with a warning', async (_name, value, warning) => {
+  const { cluster, set, read } = await start({ maxMessageBytes: 10_000 });
+  await set('old');
+  await set(value);
+  expect(await read()).toStrictEqual([value, undefined]);
+  expect(cluster.warnings).toEqual([expect.stringMatching(warning)]);
+});
+
+it.each([
+  [200, undefined],
+  ['0.2s', undefined],
+  [0, 1],
+  ['', 1],
+  [Infinity, 1],
+])('a value with the TTL %j is %j after 200 ms', async (ttl, expected) => {
+  const { cluster, set, read } = await start();
+  await set(1, ttl);
+  await cluster.network.run(195);
+  expect(await read()).toEqual([1, 1]);
+  await cluster.network.run(6);
+  expect(await read()).toEqual([expected, expected]);
+});
