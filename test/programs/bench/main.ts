@@ -16,12 +16,14 @@ import { path } from './path/path.js';
 import { scale, SCALE_DEFAULTS } from './scale/scale.js';
 import { shop, SHOP_DEFAULTS } from './shop/shop.js';
 import { CONTENDERS as SHOP_CONTENDERS } from './shop/workload.js';
+import { store } from './store/store.js';
 import { throttler } from './throttler/throttler.js';
 import { transports } from './transports/transports.js';
 
 const BENCHES = {
   shop,
   invalidation,
+  store,
   throttler,
   fleet,
   scale,
@@ -58,7 +60,7 @@ Options:
   --parts <name,...>    invalidation: plain,delayed,hits,rows,sizes (default: all)
                         scale: changes,confirm,sockets (default: all)
   --runs <n>            faults, overload: give the median and range of this many runs (default: 1)
-                        shop, invalidation, throttler, fleet: the same, with one warm-up for all runs (default: ${INVALIDATION_DEFAULTS.runs})
+                        shop, invalidation, store, throttler, fleet: the same, with one warm-up for all runs (default: ${INVALIDATION_DEFAULTS.runs})
                         scale: the same, for the changes of members (default: ${SCALE_DEFAULTS.runs})
                         beside: the same, with new processes for each run (default: ${BESIDE_RUNS})
   --warm-up <seconds>   invalidation: the load before the measurement (default: ${INVALIDATION_DEFAULTS.warmUpSeconds})

@@ -11,7 +11,7 @@ import { TTL_MS } from './workload.js';
 export type Reader = (key: string) => Promise<unknown>;
 
 function start({ imports = [], providers = [] }: ModuleMetadata) {
-  @Module({ imports: [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [] }), ...imports], providers })
+  @Module({ imports: [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], service: 'shop' }), ...imports], providers })
   class Application {}
   return NestFactory.createApplicationContext(Application, { logger: ['warn', 'error'] });
 }

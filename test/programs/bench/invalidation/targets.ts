@@ -26,6 +26,7 @@ export function judge(result: InvalidationResult): Verdict[] {
     ...medianAtMost('hit of a frozen table', 'CPU, table / one row', tableRatiosOf(result), 2),
     ...medianAtMost('with a delay', 'p50, gwyh / Redis transport', ratiosOf(withDelay(result), 'redis', 'p50Ms'), 0.8),
     ...medianAtMost('hit', 'decorator / lru-cache', nestRatiosOf(result, 'small', 'decorator', 'lru-cache'), 2),
+    ...medianAtMost('hit', 'GwyhKeyvStore / Redis', nestRatiosOf(result, 'small', 'store', 'redis'), 0.1),
     ...medianAtMost('hit of a list', 'GwyhKeyvStore / Redis', nestRatiosOf(result, 'list', 'store', 'redis'), 0.15),
     ...SIZE_FIGURES.flatMap(figure => medianAtMost('ten times the entries', figure, sizeRatiosOf(result, figure), 3)),
   ];

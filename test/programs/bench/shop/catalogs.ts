@@ -1,5 +1,5 @@
 /** All that differs between the contenders. Each imports only its own libraries. */
-import type { INestApplication, ModuleMetadata, Provider } from '@nestjs/common';
+import type { DynamicModule, INestApplication, ModuleMetadata, Provider } from '@nestjs/common';
 import type { Cache } from 'cache-manager';
 import type { Database, DatabaseAddress, Offer } from './database.js';
 import { type Contender, PRODUCTS, REPLICAS, TTL_MS } from './workload.js';
@@ -31,9 +31,8 @@ const keyOf = (product: number): string => `offers:${product}`;
 
 const none: Create = async database => ({ catalog: { provide: Catalog, useValue: database } });
 
-const redis: Create = async (database, { redisPort }) => {
-  const { CACHE_MANAGER, CacheModule } = await import('@nestjs/cache-manager');
-  const { createKeyv } = await import('@keyv/redis');
+async function onCacheManager(database: Database): Promise<Provider<Catalog>> {
+  const { CACHE_MANAGER } = await import('@nestjs/cache-manager');
   const useFactory = (cache: Cache): Catalog => ({
     findOffers: product => cache.wrap(keyOf(product), () => database.findOffers(product)),
     async raisePrice(product) {
@@ -42,10 +41,41 @@ const redis: Create = async (database, { redisPort }) => {
       return cents;
     },
   });
+  return { provide: Catalog, inject: [CACHE_MANAGER], useFactory };
+}
+
+async function inCluster({ port, isFirst }: ReplicaSetup, cacheModule: DynamicModule): Promise<Omit<Parts, 'catalog'>> {
+  const { GwyhModule, GwyhNode } = await import('../../../../lib/index.js');
+  const gwyhModule = GwyhModule.forRoot({
+    service: 'shop',
+    keys: [`hex:${'0123456789abcdef'.repeat(4)}`],
+    bind: `127.0.0.1:${isFirst ? port : 0}`,
+    peers: isFirst ? [] : [`127.0.0.1:${port}`],
+  });
+  return {
+    imports: [gwyhModule, cacheModule],
+    isConnected: app => app.get(GwyhNode).isReady && app.get(GwyhNode).members().length === REPLICAS - 1,
+  };
+}
+
+const redis: Create = async (database, { redisPort }) => {
+  const { CacheModule } = await import('@nestjs/cache-manager');
+  const { createKeyv } = await import('@keyv/redis');
   return {
     imports: [CacheModule.register({ stores: [createKeyv(`redis://127.0.0.1:${redisPort}`)], ttl: TTL_MS })],
-    catalog: { provide: Catalog, inject: [CACHE_MANAGER], useFactory },
+    catalog: await onCacheManager(database),
   };
+};
+
+const store: Create = async (database, setup) => {
+  const { CacheModule } = await import('@nestjs/cache-manager');
+  const { GwyhNode } = await import('../../../../lib/index.js');
+  const { GwyhKeyvStore } = await import('../../../../lib/cache/index.js');
+  const cacheModule = CacheModule.registerAsync({
+    inject: [GwyhNode],
+    useFactory: node => ({ stores: [new GwyhKeyvStore(node)], ttl: TTL_MS }),
+  });
+  return { ...(await inCluster(setup, cacheModule)), catalog: await onCacheManager(database) };
 };
 
 const lru: Create = async (database, { redisPort }) => {
@@ -74,8 +104,7 @@ const lru: Create = async (database, { redisPort }) => {
   return { catalog: { provide: Catalog, useValue } };
 };
 
-const gwyh: Create = async (database, { contender, port, isFirst }) => {
-  const { GwyhModule, GwyhNode } = await import('../../../../lib/index.js');
+const gwyh: Create = async (database, setup) => {
   const { GwyhCached, GwyhCacheModule, GwyhInvalidates } = await import('../../../../lib/cache/index.js');
   class DecoratedCatalog implements Catalog {
     @GwyhCached({ key: keyOf })
@@ -88,23 +117,11 @@ const gwyh: Create = async (database, { contender, port, isFirst }) => {
       return database.raisePrice(product);
     }
   }
-  const keys = [`hex:${'0123456789abcdef'.repeat(4)}`];
-  return {
-    imports: [
-      GwyhModule.forRoot({
-        service: 'shop',
-        keys,
-        bind: `127.0.0.1:${isFirst ? port : 0}`,
-        peers: isFirst ? [] : [`127.0.0.1:${port}`],
-      }),
-      GwyhCacheModule.forRoot({ ttlMs: TTL_MS, distribute: contender === 'distribute' }),
-    ],
-    catalog: { provide: Catalog, useClass: DecoratedCatalog },
-    isConnected: app => app.get(GwyhNode).isReady && app.get(GwyhNode).members().length === REPLICAS - 1,
-  };
+  const cacheModule = GwyhCacheModule.forRoot({ ttlMs: TTL_MS, distribute: setup.contender === 'distribute' });
+  return { ...(await inCluster(setup, cacheModule)), catalog: { provide: Catalog, useClass: DecoratedCatalog } };
 };
 
 /** Shows what the modules cost an application that never calls them: the heartbeats, and the scope of each handler. */
 const idle: Create = async (database, setup) => ({ ...(await gwyh(database, setup)), ...(await lru(database, setup)) });
 
-export const CATALOGS: Record<Contender, Create> = { none, redis, lru, idle, gwyh, distribute: gwyh };
+export const CATALOGS: Record<Contender, Create> = { none, redis, lru, idle, gwyh, distribute: gwyh, store };

@@ -15,6 +15,12 @@ import {
 
 const FIGURES = ['cpuUs', 'p50Ms', 'p99Ms', 'loadsPerThousand'] as const;
 
+const COMPARED = [
+  ['gwyh', 'redis'],
+  ['gwyh', 'lru'],
+  ['store', 'redis'],
+] as const;
+
 export const SHOP_TITLES: Record<Contender, string> = {
   none: 'No cache',
   redis: 'cache-manager on Redis',
@@ -22,6 +28,7 @@ export const SHOP_TITLES: Record<Contender, string> = {
   idle: 'lru-cache beside idle gwyh',
   gwyh: 'gwyh',
   distribute: 'gwyh with distribute',
+  store: 'cache-manager on GwyhKeyvStore',
 };
 
 export const SHOP_COLUMNS = ['CPU per request, µs', 'p50, ms', 'p99, ms', 'Loads per 1,000 requests', 'Stale reads'];
@@ -40,16 +47,16 @@ Figures are the median and range of ${result.runs.length} run(s). Ratios are tak
 
 export function shopCells(runs: readonly ShopRun[]): string[][] {
   const measured = CONTENDERS.filter(contender => runs.some(run => contender in run));
-  const compared = (['redis', 'lru'] as const).filter(other => ratiosOf(runs, other, 'cpuUs').length > 0);
+  const compared = COMPARED.filter(([own, other]) => ratiosOf(runs, other, 'cpuUs', own).length > 0);
   return [
     ...measured.map(contender => [
       SHOP_TITLES[contender],
       ...FIGURES.map(figure => spreadText(runs.map(run => run[contender]?.[figure]))),
       sumText(runs.map(run => run[contender]?.staleReads)),
     ]),
-    ...compared.map(other => [
-      `${SHOP_TITLES.gwyh} / ${SHOP_TITLES[other]}`,
-      ...FIGURES.map(figure => spreadText(ratiosOf(runs, other, figure))),
+    ...compared.map(([own, other]) => [
+      `${SHOP_TITLES[own]} / ${SHOP_TITLES[other]}`,
+      ...FIGURES.map(figure => spreadText(ratiosOf(runs, other, figure, own))),
       '',
     ]),
   ];

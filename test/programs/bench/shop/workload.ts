@@ -1,4 +1,4 @@
-export const CONTENDERS = ['none', 'redis', 'lru', 'idle', 'gwyh', 'distribute'] as const;
+export const CONTENDERS = ['none', 'redis', 'lru', 'idle', 'gwyh', 'distribute', 'store'] as const;
 export type Contender = (typeof CONTENDERS)[number];
 
 export const REPLICAS = 3;

@@ -24,7 +24,7 @@ export const shop: Section<ShopResult> = {
     return [
       `${SHOP_LOAD} Reads and writes choose the nth product about 1/n as often as the first.
 No entry expires.`,
-      `- **cache-manager on Redis** is \`wrap()\` and \`del()\` of \`CacheModule\`. The replicas share its entries.
+      `- **cache-manager on Redis** is \`wrap()\` and \`del()\` of \`CacheModule\`. The replicas share its entries, as they do on [\`GwyhKeyvStore\`](../guides/cache-store.md).
 - **lru-cache with pub/sub** is \`get()\` and \`set()\` in each replica, with deletions published through Redis.
 - **gwyh** is \`@GwyhCached()\` and \`@GwyhInvalidates()\`, with the default options, or with \`distribute\`. The decorated method contains the transaction.`,
       `After ${warmUpSeconds} s of warm-up at full speed, the contenders take turns of ${TURN_SECONDS} s with the same requests, which arrive at random times.
