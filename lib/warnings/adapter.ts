@@ -15,6 +15,6 @@ export const ADAPTER_WARNINGS: Entries<'SOCKETIO' | 'THROTTLER'> = {
       "The throttler's counts have outgrown `maxBytes`. The least recently seen callers were forgotten, and can " +
       'exceed their limit.',
     remedy: 'Raise `maxBytes` of `GwyhThrottlerStorage`, or shorten the `ttl` of the throttlers.',
-    see: '../guides/redis.md#rate-limits',
+    see: '../guides/rate-limits.md',
   },
 };

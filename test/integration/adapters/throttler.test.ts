@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhThrottlerStorage } from '../../../lib/adapters/throttler/index.js';
 import { LoopbackCluster, pause, SOCKETS } from '../../support/nodes/loopback-cluster.js';
+import { testBursts } from './throttler-suite.js';
 
 const hit = (storage, caller = 'ann') => storage.increment(caller, 600_000, 10, 600_000, 'default');
 
@@ -47,3 +48,5 @@ describe.each(SOCKETS)('on %s', (_, offloads) => {
     }
   });
 });
+
+testBursts(3);

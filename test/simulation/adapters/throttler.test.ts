@@ -1,116 +1,222 @@
 import { describe, expect, it } from 'vitest';
-import { ThrottledReplicas } from '../../support/nodes/throttled-replicas.js';
+import { callers, each, ThrottledReplicas } from '../../support/nodes/throttled-replicas.js';
 
 const ALL = [0, 1, 2];
 const UNLIMITED = { limit: 1_000_000 };
 
-/** The hits of a caller that each of these replicas knows. */
-async function hitsAt(replicas, indexes, caller = 'ann') {
+/** The hits of these callers, as a replica's next request finds them. */
+async function hitsOf(replicas, names, replica = 0) {
   // A request that is refused without a block is no hit.
-  const records = await Promise.all(indexes.map(i => replicas.hit(i, caller, { limit: 0, blockDuration: 0 })));
-  return records.map(({ totalHits }) => totalHits - 1);
+  const records = names.map(caller => replicas.hit(replica, caller, { limit: 0, blockDuration: 0 }));
+  return (await replicas.outcome(Promise.all(records))).map(({ totalHits }) => totalHits - 1);
 }
 
-describe('a replica that joins', () => {
-  it('keeps blocks and counts through a deploy that replaces all replicas', async () => {
-    const replicas = await ThrottledReplicas.start(3);
-    await replicas.admitted(11, ALL, 'blocked');
-    await replicas.admitted(4, ALL);
+const runningOf = replicas => replicas.running.map(instance => replicas.instances.indexOf(instance));
+
+/**
+ * Until `stop()`, 20 callers send 4,000 requests a second to the replicas in turn. `stop()` returns the requests whose
+ * number in their caller's count is not unique, as it is if one replica decides at a time and knows all hits.
+ */
+function startTraffic(replicas, serving: number[]) {
+  const names = callers('busy');
+  const totals = names.map(() => []);
+  const open = [];
+  const stopping = new AbortController();
+  void (async () => {
+    for (let i = 0; !stopping.signal.aborted; i++) {
+      const hit = replicas.hit(serving[(i + Math.floor(i / 20)) % serving.length], names[i % 20], UNLIMITED);
+      open.push(hit.then(({ totalHits }) => totals[i % 20].push(totalHits)));
+      await replicas.sleep(0.25);
+    }
+  })();
+  return async function stop() {
+    stopping.abort();
+    await replicas.outcome(Promise.all(open));
+    return totals.flatMap(list => list.toSorted((a, b) => a - b).filter((total, i) => total !== i + 1));
+  };
+}
+
+it.each([3, 24])('a request costs at most eight datagrams among %d replicas', async size => {
+  const replicas = await ThrottledReplicas.start(size);
+  const { network } = replicas;
+  const all = runningOf(replicas);
+  await replicas.pass(20_000);
+  expect(await replicas.burst(200, all, callers('burst'))).toEqual(each(10));
+  async function datagramsOf(step) {
+    const { sent } = network.counts;
+    for (let i = 0; i < 110; i++) await step(i).then(() => replicas.pass(150));
+    return network.counts.sent - sent;
+  }
+  const idle = await datagramsOf(async () => {});
+  const busy = await datagramsOf(i => replicas.admitted(1, [i % size], `caller ${i % 10}`));
+  expect((busy - idle) / 110).toBeLessThanOrEqual(8);
+});
+
+describe('a deploy', () => {
+  it.each([1, 2, 3])('counts each request of busy callers once, in one sequence (seed %d)', async seed => {
+    const replicas = await ThrottledReplicas.start(3, {}, seed);
+    replicas.network.conditions = () => ({ latencyMs: 0.5, jitterMs: 0.2 });
+    const serving = [...ALL];
+    const stop = startTraffic(replicas, serving);
     for (const old of ALL) {
-      await replicas.launch();
-      await replicas.pass(1_000);
+      const fresh = await replicas.launch();
+      await replicas.network.run(300);
+      serving[old] = fresh;
+      await replicas.network.run(20);
       await replicas.outcome(replicas.nodes[old].close());
     }
-    expect(await replicas.admitted(3, [3, 4, 5], 'blocked')).toBe(0);
-    expect(await replicas.admitted(10, [3, 4, 5])).toBe(6);
+    expect(await stop()).toEqual([]);
     expect(replicas.complaints).toEqual([]);
   });
 
-  it('counts each hit once, although several join at once under load', async () => {
-    const replicas = await ThrottledReplicas.start(2);
-    await replicas.admitted(50, [0, 1], 'ann', UNLIMITED);
-    for (let i = 0; i < 4; i++) await replicas.launch();
-    const indexes = [5, 4, 3, 2, 1, 0];
-    for (let i = 0; i < 600; i++) {
-      await replicas.hit(indexes[i % indexes.length], 'ann', UNLIMITED);
-      await replicas.network.run(1);
-    }
-    await replicas.pass(3_000);
-    expect(await hitsAt(replicas, indexes)).toEqual(Array(6).fill(650));
-  });
+  it.each([1, 3])(
+    'keeps blocks and counts if %d replicas start together, and the old ones stop together',
+    async size => {
+      const replicas = await ThrottledReplicas.start(size);
+      const old = runningOf(replicas);
+      await replicas.burst(11, old, callers('blocked'));
+      await replicas.burst(4, old, callers('caller', 2_000));
+      const fresh = await Promise.all(old.map(() => replicas.launch()));
+      await replicas.pass(1_000);
+      await replicas.outcome(Promise.all(old.map(i => replicas.nodes[i].close())));
+      expect(await replicas.burst(3, fresh, callers('blocked'))).toEqual(each(0));
+      expect(await hitsOf(replicas, callers('caller', 2_000), fresh[0])).toEqual(each(4, 2_000));
+      expect(replicas.complaints).toEqual([]);
+    },
+  );
 
-  it('exchanges counts with a replica that has been alone', async () => {
+  it('stays exact while a new replica fetches 30,000 callers, and one with 20,000 hits', async () => {
     const replicas = await ThrottledReplicas.start(1);
-    await replicas.admitted(4, [0]);
-    await replicas.pass(60_000);
-    await replicas.hit(await replicas.launch());
-    await replicas.pass(1_000);
-    expect(await hitsAt(replicas, [0, 1])).toEqual([5, 5]);
-    expect(replicas.complaints).toEqual([]);
+    const names = callers('caller', 30_000);
+    await replicas.burst(1, [0], names);
+    await replicas.burst(20_000, [0], ['hot'], UNLIMITED);
+    const serving = [0];
+    const stop = startTraffic(replicas, serving);
+    await replicas.launch();
+    await replicas.network.run(100);
+    serving.push(1);
+    await replicas.network.run(2_000);
+    expect(await stop()).toEqual([]);
+    replicas.instances[0].crash();
+    await replicas.pass(10_000);
+    expect((await hitsOf(replicas, names, 1)).filter(hits => hits !== 1)).toEqual([]);
+    expect(await hitsOf(replicas, ['hot'], 1)).toEqual([20_000]);
   });
 
-  it.each(ALL)('learns the counts at once, although replica %d has just been killed', async killed => {
+  it.each(ALL)('gives a new replica the counts, although replica %d has just been killed', async killed => {
     const replicas = await ThrottledReplicas.start(3);
-    await replicas.admitted(6, ALL);
+    await replicas.burst(6, ALL, callers('caller'));
+    await replicas.pass(200);
     replicas.instances[killed].crash();
     await replicas.launch();
     await replicas.network.until(replicas.nodes[3].ready());
     await replicas.network.run(50);
-    expect(await hitsAt(replicas, [3])).toEqual([6]);
-  });
-
-  it('learns 100,000 callers, the blocked ones first, and a caller with 20,000 hits', async () => {
-    const replicas = await ThrottledReplicas.start(2);
-    const callers = Array.from({ length: 100_000 }, (_, i) => String(i).padStart(64, '0'));
-    await replicas.admitted(11, [0, 1], 'blocked');
-    for (const [i, caller] of callers.entries()) {
-      await replicas.hit(i % 2, caller);
-      if (i % 5 === 0) await replicas.hit(i % 2, 'busy', UNLIMITED);
-      if (i % 100 === 0) await replicas.network.run(10);
-    }
-    await replicas.launch();
-    await replicas.network.runUntil(() => replicas.nodes[2].metrics().bytesReceived > 200_000, 5_000);
-    expect(await hitsAt(replicas, [2], 'blocked')).toEqual([11]);
-    expect(await hitsAt(replicas, [2], callers[0])).toEqual([0]);
-
-    await replicas.pass(20_000);
-    const wrong = [];
-    for (const caller of callers) if (String(await hitsAt(replicas, ALL, caller)) !== '1,1,1') wrong.push(caller);
-    expect(wrong).toEqual([]);
-    expect(await hitsAt(replicas, ALL, 'busy')).toEqual([20_000, 20_000, 20_000]);
-    expect(replicas.complaints).toEqual([]);
+    expect(await hitsOf(replicas, callers('caller'), 3)).toEqual(each(6));
   });
 });
 
-it('the hits of a killed replica still count, and the others go on counting together', async () => {
-  const replicas = await ThrottledReplicas.start(3);
-  await replicas.admitted(4, [0]);
-  replicas.instances[0].crash();
-  expect(await replicas.admitted(3, [1, 2])).toBe(3);
-  await replicas.pass(60_000);
-  expect(await replicas.admitted(10, [1, 2])).toBe(3);
+describe('a crash', () => {
+  it('lifts no block, also on a replica that has never seen the caller', async () => {
+    const replicas = await ThrottledReplicas.start(6);
+    await replicas.burst(11, [0], callers('blocked'));
+    await replicas.network.run(5);
+    replicas.instances[0].crash();
+    expect(await replicas.burst(5, [1, 2, 3, 4, 5], callers('blocked'))).toEqual(each(0));
+  });
+
+  it('loses no count, nor does the next one', async () => {
+    const replicas = await ThrottledReplicas.start(4);
+    await replicas.burst(4, [3], callers('caller'));
+    for (const killed of ALL) {
+      await replicas.pass(10_000);
+      replicas.instances[killed].crash();
+    }
+    await replicas.pass(10_000);
+    expect(await replicas.burst(10, [3], callers('caller'))).toEqual(each(6));
+  });
+
+  it('does not make a reset fail', async () => {
+    const replicas = await ThrottledReplicas.start(3);
+    await replicas.admitted(14, ALL);
+    replicas.instances[0].crash();
+    expect(await replicas.outcome(replicas.storages[1].reset('ann'))).toBeUndefined();
+    expect(await replicas.admitted(11, [1, 2])).toBe(10);
+  });
+});
+
+describe.each([500, 3_000, 60_000])('a replica that is frozen for %d ms', ms => {
+  it('delays each other one once, by 100 ms, and the limit holds meanwhile and afterwards', async () => {
+    const replicas = await ThrottledReplicas.start(3);
+    const { network } = replicas;
+    await replicas.burst(2, ALL, callers('caller'));
+    await replicas.pass(200);
+    replicas.instances[2].stall();
+    const waits = [];
+    for (let i = 0; i < 6; i++) {
+      const start = network.now();
+      await replicas.burst(1, [i % 2], callers('caller'));
+      waits.push(Math.round((network.now() - start) / 20) * 20);
+      await replicas.pass(ms / 10);
+    }
+    expect(waits.slice(2)).toEqual([0, 0, 0, 0]);
+    expect(Math.max(...waits)).toBe(100);
+    expect(await replicas.burst(20, [0, 1], callers('meanwhile'))).toEqual(each(10));
+
+    replicas.instances[2].resume();
+    await replicas.pass(ms > 3_000 ? 10_000 : 300);
+    expect(await replicas.burst(9, ALL, callers('caller'))).toEqual(each(2));
+    expect(await replicas.burst(3, ALL, callers('meanwhile'))).toEqual(each(0));
+    expect(await replicas.burst(30, ALL, callers('afterwards'))).toEqual(each(10));
+  });
+});
+
+it('replicas whose clocks differ by days agree on when a hit expires', async () => {
+  const replicas = await ThrottledReplicas.start(0);
+  for (const aheadMs of [0, 3e8, 7e8]) {
+    const { instance, options } = replicas.prepare();
+    const { now, schedule } = instance.network;
+    Object.assign(instance.network, { now: () => now() + aheadMs, schedule: (at, run) => schedule(at - aheadMs, run) });
+    replicas.prepare = () => ({ instance, options: { ...options, service: 'shop' } });
+    await replicas.launch();
+    delete replicas.prepare;
+  }
+  await replicas.pass(3_000);
+  await replicas.burst(4, ALL, callers('caller'), { ttl: 20_000 });
+  await replicas.outcome(replicas.nodes[1].close());
+  await replicas.outcome(replicas.nodes[2].close());
+  await replicas.pass(15_000);
+  expect(await hitsOf(replicas, callers('caller'))).toEqual(each(4));
+  await replicas.pass(5_000);
+  expect(await hitsOf(replicas, callers('caller'))).toEqual(each(0));
 });
 
 describe.each([3, 20, 300])('a partition of %d s', seconds => {
   it.each([[[0]], [[0, 1]]])('lets replicas %j count apart, and adds up the hits afterwards', async side => {
     const replicas = await ThrottledReplicas.start(4);
     const others = [0, 1, 2, 3].filter(i => !side.includes(i));
-    await replicas.admitted(2, ALL);
+    const names = callers('caller');
+    await replicas.burst(2, ALL, names, UNLIMITED);
+    await replicas.pass(200);
     replicas.isolate(...side.map(i => replicas.nodes[i]));
     await replicas.pass(seconds * 500);
-    expect(await replicas.admitted(8, side)).toBe(8);
-    expect(await replicas.admitted(8, others)).toBe(8);
-    await replicas.admitted(11, side, 'blocked');
+    await replicas.burst(8, side, names, UNLIMITED);
+    await replicas.burst(8, others, names, UNLIMITED);
+    await replicas.burst(30, side, callers('blocked'));
     await replicas.pass(seconds * 500);
 
     replicas.network.heal();
     await replicas.pass(90_000);
-    expect(await hitsAt(replicas, [0, 1, 2, 3])).toEqual([18, 18, 18, 18]);
-    expect(await replicas.admitted(2, others, 'blocked')).toBe(0);
+    for (const replica of [0, 3]) expect(await hitsOf(replicas, names, replica)).toEqual(each(18));
+    expect(await replicas.burst(2, others, callers('blocked'))).toEqual(each(0));
   });
 });
 
-it.each(['partition', 'pause'])('hits that a %s held up do not block a caller who keeps the limit', async fault => {
+it.each([
+  ['partition', 0],
+  ['partition', 1],
+  ['pause', 0],
+  ['pause', 1],
+])('hits that a %s of replica %d held up do not block a caller who keeps the limit', async (fault, faulty) => {
   const replicas = await ThrottledReplicas.start(2);
   const throttler = { ttl: 1_000, limit: 5 };
   let admitted = 0;
@@ -121,10 +227,10 @@ it.each(['partition', 'pause'])('hits that a %s held up do not block a caller wh
     }
   }
   await sendFourPerSecond(1, [0, 1]);
-  if (fault === 'pause') replicas.instances[1].stall();
-  else replicas.isolate(replicas.nodes[1]);
-  await sendFourPerSecond(4, [0]);
-  if (fault === 'pause') replicas.instances[1].resume();
+  if (fault === 'pause') replicas.instances[faulty].stall();
+  else replicas.isolate(replicas.nodes[faulty]);
+  await sendFourPerSecond(4, [1 - faulty]);
+  if (fault === 'pause') replicas.instances[faulty].resume();
   else replicas.network.heal();
   await sendFourPerSecond(10, [0, 1]);
   expect(admitted).toBe(60);

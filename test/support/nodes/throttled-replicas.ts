@@ -5,8 +5,8 @@ import { NodeCluster } from './node-cluster.js';
 export class ThrottledReplicas extends NodeCluster {
   readonly storages: GwyhThrottlerStorage[] = [];
 
-  static async start(size: number, storageOptions = {}) {
-    const replicas = new ThrottledReplicas();
+  static async start(size: number, storageOptions = {}, seed = 1) {
+    const replicas = new ThrottledReplicas(seed);
     for (let i = 0; i < size; i++) await replicas.launch({}, storageOptions);
     await replicas.pass(3_000);
     return replicas;
@@ -28,9 +28,25 @@ export class ThrottledReplicas extends NodeCluster {
   async admitted(count: number, replicas: number[], caller = 'ann', throttler = {}) {
     let admitted = 0;
     for (let i = 0; i < count; i++) {
-      if (!(await this.hit(replicas[i % replicas.length], caller, throttler)).isBlocked) admitted++;
+      const hit = this.hit(replicas[i % replicas.length], caller, throttler);
       await this.network.run(20);
+      if (!(await this.outcome(hit)).isBlocked) admitted++;
     }
     return admitted;
   }
+
+  /** Sends the requests of each caller at once. Returns how many of each caller's were admitted. */
+  burst(count: number, replicas: number[], callers: string[], throttler = {}) {
+    const admittedOf = async caller => {
+      const hits = Array.from({ length: count }, (_, i) => this.hit(replicas[i % replicas.length], caller, throttler));
+      return (await Promise.all(hits)).filter(({ isBlocked }) => !isBlocked).length;
+    };
+    return this.outcome(Promise.all(callers.map(admittedOf)));
+  }
 }
+
+/** Enough callers that each of a few replicas decides for some. */
+export const callers = (prefix: string, length = 20) => Array.from({ length }, (_, i) => `${prefix} ${i}`);
+
+/** Expects one number for each of those callers. */
+export const each = (value: number, length = 20) => Array(length).fill(value);

@@ -29,7 +29,7 @@ const SEARCHES = {
   'memory usage': '/operations/production.html',
   Fargate: '/operations/deployment.html',
   Heroku: '/operations/deployment.html',
-  'rate limits': '/guides/redis.html',
+  'rate limits': '/guides/rate-limits.html',
   crash: '/guarantees.html',
   GWYH_REQUEST_OVERLOADED: '/reference/warnings.html',
 };

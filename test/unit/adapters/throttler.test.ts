@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { Reflector } from '@nestjs/core';
 import { ExecutionContextHost } from '@nestjs/core/helpers/execution-context-host.js';
 import { ThrottlerException, ThrottlerGuard, ThrottlerStorageService } from '@nestjs/throttler';
@@ -5,7 +6,8 @@ import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhThrottlerStorage } from '../../../lib/adapters/throttler/index.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
-import { ThrottledReplicas } from '../../support/nodes/throttled-replicas.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { callers, each, ThrottledReplicas } from '../../support/nodes/throttled-replicas.js';
 
 const ALL = [0, 1, 2];
 
@@ -51,7 +53,7 @@ describe.each(["the throttler's own storage", 'three replicas'])('%s', kind => {
     const responses = [];
     for (const [i, second] of seconds.entries()) {
       await network.run(start + second * 1_000 - network.now());
-      responses.push(await request(storages[i % storages.length], throttlers));
+      responses.push(await replicas.outcome(request(storages[i % storages.length], throttlers)));
     }
     return responses;
   }
@@ -71,7 +73,7 @@ describe.each(["the throttler's own storage", 'three replicas'])('%s', kind => {
     const times = [0, 0.1, 0.2, 1.5, seconds + 0.1, seconds + 0.3, seconds + 0.4];
     const responses = await requestAt(times, [{ ttl: 10_000, limit: 2, blockDuration: seconds * 1_000 }]);
     expect(responses.slice(2, 5)).toEqual([refused(seconds), refused(seconds - 1), refused(1)]);
-    expect(responses.slice(5).map(each => each['X-RateLimit-Remaining'])).toEqual([1, 0]);
+    expect(responses.slice(5).map(response => response['X-RateLimit-Remaining'])).toEqual([1, 0]);
   });
 
   it('counts each named throttler apart', async () => {
@@ -113,35 +115,66 @@ it("answers any sequence of requests as the throttler's own storage does", async
   await fc.assert(property, { numRuns: 50 });
 });
 
-it('admits the limit once among the replicas, and a blocked caller causes no traffic', async () => {
+it.each([600_000, 0])('admits the limit of a burst and no more, with a block of %d ms', async blockDuration => {
   const replicas = await ThrottledReplicas.start(3);
-  expect(await replicas.admitted(11, ALL)).toBe(10);
-  const sent = () => replicas.nodes.map(node => node.metrics().broadcastsSent);
-  expect(sent()).toEqual([4, 4, 3]);
-  expect(await replicas.admitted(30, ALL)).toBe(0);
-  expect(sent()).toEqual([4, 4, 3]);
+  expect(await replicas.burst(30, ALL, callers('caller'), { blockDuration })).toEqual(each(10));
   expect(replicas.complaints).toEqual([]);
 });
 
-it('sends the hits of a turn together while their callers are far from the limit', async () => {
-  const replicas = await ThrottledReplicas.start(2);
-  for (const caller of ['ann', 'bob', 'ann']) await replicas.hit(0, caller, { limit: 100 });
-  await replicas.pass(20);
-  expect(replicas.nodes[0].metrics().broadcastsSent).toBe(1);
-  expect(await replicas.hit(1, 'ann', { limit: 100 })).toMatchObject({ totalHits: 3 });
+it('refuses a blocked caller without asking again', async () => {
+  const replicas = await ThrottledReplicas.start(4);
+  expect(await replicas.admitted(20, [0, 1, 2, 3])).toBe(10);
+  const before = replicas.network.now();
+  expect(await replicas.burst(40, [0, 1, 2, 3], ['ann'])).toEqual([0]);
+  expect(replicas.network.now()).toBe(before);
 });
 
-it('keeps the hits that followed a block, if it hears of the block only after its end', async () => {
-  const replicas = await ThrottledReplicas.start(2);
-  const throttler = { blockDuration: 500 };
-  await replicas.admitted(2, [0, 1], 'bob');
-  replicas.isolate(replicas.nodes[1]);
-  expect(await replicas.admitted(11, [0], 'ann', throttler)).toBe(10);
+it('lifts the block of one caller on all replicas, by the key that the guard generates', async () => {
+  const replicas = await ThrottledReplicas.start(4);
+  const throttlers = [{ name: 'login', ttl: 60_000, limit: 4 }];
+  async function statuses(ip) {
+    const responses = [];
+    for (const storage of replicas.storages) responses.push(await replicas.outcome(request(storage, throttlers, ip)));
+    return responses.map(({ status }) => status);
+  }
+  for (const ip of ['10.1.1.1', '10.1.1.1', '10.2.2.2', '10.2.2.2']) await statuses(ip);
+  await replicas.outcome(replicas.storages[1].reset(hash('sha256', 'Shop-list-login-10.1.1.1'), 'login'));
   await replicas.pass(1_000);
-  await replicas.admitted(4, [1], 'ann', throttler);
-  replicas.network.heal();
-  await replicas.pass(10_000);
-  expect(await replicas.admitted(7, [1], 'ann', throttler)).toBe(6);
+  expect(await statuses('10.1.1.1')).toEqual(each(200, 4));
+  expect(await statuses('10.1.1.1')).toEqual(each(429, 4));
+  expect(await statuses('10.2.2.2')).toEqual(each(429, 4));
+});
+
+it('counts, and lifts a block, on a node that has not started or has closed', async () => {
+  const node = new GwyhNode({ network: new VirtualNetwork() });
+  const storage = new GwyhThrottlerStorage(node);
+  const isBlocked = async () => (await storage.increment('ann', 1_000, 1, 1_000, 'default')).isBlocked;
+  expect([await isBlocked(), await isBlocked()]).toEqual([false, true]);
+  await node.close();
+  await storage.reset('ann');
+  expect([await isBlocked(), await isBlocked()]).toEqual([false, true]);
+});
+
+it('does not hang a test that runs its network only between requests', async () => {
+  const network = new VirtualNetwork();
+  const nodes = [0, 1, 2, 3].map(() => new GwyhNode({ network, logger: { log() {}, warn() {}, error() {} } }));
+  const storages = nodes.map(node => new GwyhThrottlerStorage(node));
+  for (const node of nodes) await network.until(node.start());
+  await network.run(5_000);
+  const totals = [];
+  for (const storage of [...storages, ...storages]) {
+    totals.push((await storage.increment('ann', 60_000, 10, 60_000, 'default')).totalHits);
+    await network.run(5);
+  }
+  expect(totals).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+  await storages[0].reset('ann');
+});
+
+it('shares long keys and large bursts in the smallest messages', async () => {
+  const replicas = await ThrottledReplicas.start(0);
+  for (const _ of ALL) await replicas.launch({ maxMessageBytes: 1_024 });
+  await replicas.pass(3_000);
+  expect(await replicas.burst(60, ALL, callers('x'.repeat(2_000)), { limit: 50 })).toEqual(each(50));
 });
 
 it('counts each service apart, and the storages of one node together', async () => {
@@ -154,7 +187,7 @@ it('counts each service apart, and the storages of one node together', async () 
 });
 
 it('forgets blocked callers last, and warns that it is full', async () => {
-  const replicas = await ThrottledReplicas.start(2, { maxBytes: '64KiB' });
+  const replicas = await ThrottledReplicas.start(1, { maxBytes: '64KiB' });
   const withoutBlock = { blockDuration: 0 };
   await replicas.admitted(11, [0], 'blocked');
   await replicas.admitted(10, [0], 'at the limit', withoutBlock);
@@ -162,10 +195,10 @@ it('forgets blocked callers last, and warns that it is full', async () => {
   for (let i = 0; i < 1_000; i++) await replicas.hit(0, `caller ${i}`);
   await replicas.pass(1_000);
 
-  expect(await replicas.admitted(2, [0, 1], 'blocked')).toBe(0);
-  expect(await replicas.admitted(2, [0, 1], 'at the limit', withoutBlock)).toBe(0);
-  expect(await replicas.hit(1, 'below')).toMatchObject({ totalHits: 1 });
-  expect(replicas.warnings).toEqual(Array(2).fill(expect.stringContaining('GWYH_THROTTLER_FULL')));
+  expect(await replicas.admitted(2, [0], 'blocked')).toBe(0);
+  expect(await replicas.admitted(2, [0], 'at the limit', withoutBlock)).toBe(0);
+  expect(await replicas.hit(0, 'below')).toMatchObject({ totalHits: 1 });
+  expect(replicas.warnings).toEqual([expect.stringContaining('GWYH_THROTTLER_FULL')]);
 });
 
 it('makes room by dropping expired counts, without a warning', async () => {
@@ -176,7 +209,8 @@ it('makes room by dropping expired counts, without a warning', async () => {
   expect(replicas.warnings).toEqual([]);
 });
 
-it('names invalid arguments', () => {
+it('names invalid arguments', async () => {
+  await expect(new GwyhThrottlerStorage(new GwyhNode()).reset()).rejects.toThrow('"generateKey"');
   expect(() => new GwyhThrottlerStorage()).toThrow('pass a GwyhNode');
   expect(() => new GwyhThrottlerStorage(new GwyhNode(), { maxBytes: 'lots' })).toThrow('"maxBytes" cannot be');
 });

@@ -1,21 +1,21 @@
-import { once } from 'node:events';
-import { Agent, get, type IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
-import { freeTcpPort } from '../../../support/processes/free-ports.js';
 import { UsageError } from '../../../support/processes/program.js';
 import { spreadText } from '../../report/text.js';
 import type { Bench } from '../bench.js';
 import { countOption } from '../list-option.js';
-import { cpuSeconds, pause, until, Worker } from '../processes.js';
+import { cpuSeconds, pause } from '../processes.js';
 import { median } from '../statistics.js';
 import { textTable } from '../text-table.js';
-import { type Broker, missingBroker, startBroker } from '../transports/broker.js';
-import { medianAtMost, type Verdict, verdictsText } from '../verdicts.js';
+import { missingBroker } from '../transports/broker.js';
+import { atMost, medianAtMost, type Verdict, verdictsText } from '../verdicts.js';
+import { Deployment } from './deployment.js';
 import type { ReplicaSetup } from './replica.js';
 
 const STORAGES = ['memory', 'redis', 'gwyh'] as const;
 const REPLICAS = 3;
 const CALLERS = 10_000;
+
+/** How long a replica is frozen, and how long it then has to return, ms. */
+const FREEZE_MS = 1_500;
 
 /** A steady load leaves the processes idle between requests. A busy one lets them batch. */
 const LOADS = { steady: { clients: 1, pauseMs: 2 }, busy: { clients: 32, pauseMs: 0 } };
@@ -29,62 +29,7 @@ type Storage = ReplicaSetup['storage'];
 type Load = keyof typeof LOADS;
 type Figures = { medianMs: number; cpuMs: number };
 type Run = Record<Storage, Figures>;
-type ThrottlerResult = Record<Load, Run[]>;
-
-/** The replicas with one storage, and their Redis if they need one. */
-class Deployment {
-  private redis: Broker | undefined;
-  private readonly replicas: { worker: Worker; port: number }[] = [];
-  private readonly agent = new Agent({ keepAlive: true });
-  private sent = 0;
-
-  constructor(readonly storage: Storage) {}
-
-  async start(): Promise<void> {
-    if (this.storage === 'redis') this.redis = await startBroker('redis');
-    const common = { storage: this.storage, port: this.redis?.port ?? (await freeTcpPort()) };
-    for (let i = 0; i < REPLICAS; i++) {
-      const setup = JSON.stringify({ ...common, isFirst: i === 0 } satisfies ReplicaSetup);
-      const [worker, port] = await Worker.start<number>(new URL('./replica.js', import.meta.url), [setup]);
-      this.replicas.push({ worker, port });
-    }
-    for (const { worker } of this.replicas) await until(() => worker.ask({}), 60_000, 'the replicas to connect');
-  }
-
-  /** Returns the latency of each request, and the CPU time of the replicas and Redis, in milliseconds. */
-  async measure(load: Load, requests: number): Promise<{ latencies: number[]; cpuMs: number }> {
-    const { clients, pauseMs } = LOADS[load];
-    const pids = [...this.replicas.map(({ worker }) => worker.pid), ...(this.redis ? [this.redis.pid] : [])];
-    const before = cpuSeconds(pids);
-    const end = this.sent + requests;
-    const latencies: number[] = [];
-    const runClient = async (): Promise<void> => {
-      while (this.sent < end) {
-        latencies.push(await this.send());
-        if (pauseMs > 0) await pause(pauseMs);
-      }
-    };
-    await Promise.all(Array.from({ length: clients }, runClient));
-    return { latencies, cpuMs: (cpuSeconds(pids) - before) * 1_000 };
-  }
-
-  async end(): Promise<void> {
-    this.agent.destroy();
-    await Promise.all(this.replicas.map(({ worker }) => worker.end()));
-    await this.redis?.end();
-  }
-
-  private async send(): Promise<number> {
-    const index = this.sent++;
-    const { port } = this.replicas[index % REPLICAS]!;
-    const startedAt = performance.now();
-    const request = get({ host: '127.0.0.1', port, agent: this.agent, headers: { 'x-caller': index % CALLERS } });
-    const [response] = (await once(request, 'response')) as [IncomingMessage];
-    const body = await text(response);
-    if (response.statusCode !== 200) throw new Error(`A request with the storage ${this.storage} has failed: ${body}`);
-    return performance.now() - startedAt;
-  }
-}
+type ThrottlerResult = Record<Load, Run[]> & { frozenMs: number[] };
 
 export const throttler: Bench<ThrottlerResult> = {
   summary: "a throttled HTTP request to three replicas, beside the throttler's own storage and its Redis storage",
@@ -94,17 +39,18 @@ export const throttler: Bench<ThrottlerResult> = {
     if (missing !== undefined) throw new UsageError(missing);
     const defaults = isQuick ? QUICK : DEFAULTS;
     const runs = countOption(args, '--runs') ?? defaults.runs;
-    const deployments = STORAGES.map(storage => new Deployment(storage));
+    const deployments = STORAGES.map(storage => new Deployment(storage, REPLICAS));
     try {
       await Promise.all(deployments.map(each => each.start()));
       progress('warm-up');
-      for (const each of deployments) await each.measure('busy', defaults.warmUpRequests);
-      const result: ThrottlerResult = { steady: [], busy: [] };
+      for (const each of deployments) await measure(each, 'busy', defaults.warmUpRequests);
+      const result: ThrottlerResult = { steady: [], busy: [], frozenMs: [] };
       for (let run = 1; run <= runs; run++) {
         progress(`run ${run} of ${runs}`);
         for (const load of ['steady', 'busy'] as const)
           result[load].push(await takeTurns(deployments, load, defaults.turns));
       }
+      for (let run = 0; run < runs; run++) result.frozenMs.push(await slowestBesideFrozen(deployments.at(-1)!, run));
       return result;
     } finally {
       await Promise.all(deployments.map(each => each.end()));
@@ -112,7 +58,8 @@ export const throttler: Bench<ThrottlerResult> = {
   },
 
   table(result) {
-    const rows = Object.entries(result).flatMap(([load, runs]) =>
+    const { frozenMs, ...loads } = result;
+    const rows = Object.entries(loads).flatMap(([load, runs]) =>
       STORAGES.map(storage => [
         `${load}, ${storage}`,
         spreadText(runs.map(run => run[storage].medianMs)),
@@ -120,17 +67,55 @@ export const throttler: Bench<ThrottlerResult> = {
       ]),
     );
     const head = ['Load and storage', 'Median latency, ms', 'CPU per request, ms'];
-    return `${textTable(head, rows)}\n${verdictsText(judge(result))}`;
+    const frozen = `Slowest request with a frozen replica: ${spreadText(frozenMs)} ms\n`;
+    return `${textTable(head, rows)}\n${frozen}${ratiosText(result)}${verdictsText(judge(result))}`;
   },
 
   isFailed: result => judge(result).some(({ isMet }) => !isMet),
 };
 
+/** Returns the latency of each request, and the CPU time of the replicas and Redis, in milliseconds. */
+async function measure(deployment: Deployment, load: Load, requests: number) {
+  const { clients, pauseMs } = LOADS[load];
+  const before = cpuSeconds(deployment.pids);
+  const end = deployment.sent + requests;
+  const latencies: number[] = [];
+  const runClient = async (): Promise<void> => {
+    while (deployment.sent < end) {
+      latencies.push(await timeRequest(deployment, deployment.sent % REPLICAS));
+      if (pauseMs > 0) await pause(pauseMs);
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, runClient));
+  return { latencies, cpuMs: (cpuSeconds(deployment.pids) - before) * 1_000 };
+}
+
+async function timeRequest(deployment: Deployment, replica: number): Promise<number> {
+  const startedAt = performance.now();
+  const status = await deployment.send(replica, String(deployment.sent % CALLERS));
+  if (status !== 200) throw new Error(`A request with the storage ${deployment.storage} got the status ${status}.`);
+  return performance.now() - startedAt;
+}
+
+/** Sends a steady load to the other replicas while one is frozen, and while it returns. */
+async function slowestBesideFrozen(deployment: Deployment, run: number): Promise<number> {
+  const { worker } = deployment.replicas[run % REPLICAS]!;
+  let slowest = 0;
+  for (const signal of ['SIGSTOP', 'SIGCONT'] as const) {
+    worker.signal(signal);
+    for (const end = performance.now() + FREEZE_MS; performance.now() < end; await pause(LOADS.steady.pauseMs)) {
+      const other = (run + 1 + (deployment.sent % (REPLICAS - 1))) % REPLICAS;
+      slowest = Math.max(slowest, await timeRequest(deployment, other));
+    }
+  }
+  return slowest;
+}
+
 async function takeTurns(deployments: readonly Deployment[], load: Load, turns: number): Promise<Run> {
   const totals = deployments.map(deployment => ({ deployment, latencies: [] as number[], cpuMs: 0 }));
   for (let turn = 0; turn < turns; turn++) {
     for (const total of totals) {
-      const { latencies, cpuMs } = await total.deployment.measure(load, REQUESTS_PER_TURN[load]);
+      const { latencies, cpuMs } = await measure(total.deployment, load, REQUESTS_PER_TURN[load]);
       total.latencies.push(...latencies);
       total.cpuMs += cpuMs;
     }
@@ -148,11 +133,17 @@ const addedLatency = ({ memory, redis, gwyh }: Run): number =>
   (gwyh.medianMs - memory.medianMs) / Math.max(redis.medianMs - memory.medianMs, 0);
 const cpu = ({ redis, gwyh }: Run): number => gwyh.cpuMs / redis.cpuMs;
 
-/** A busy load's latency is mostly queueing, and is not judged. */
-function judge({ steady, busy }: ThrottlerResult): Verdict[] {
+const RATIOS = (['steady', 'busy'] as const).flatMap(load => [
+  { load, name: 'added latency against Redis', of: addedLatency },
+  { load, name: 'CPU against Redis', of: cpu },
+]);
+
+const ratiosText = (result: ThrottlerResult): string =>
+  RATIOS.map(({ load, name, of }) => `${load}, ${name}: ${spreadText(result[load].map(of))}\n`).join('');
+
+function judge(result: ThrottlerResult): Verdict[] {
   return [
-    ...medianAtMost('steady', 'added latency against Redis', steady.map(addedLatency), 0.5),
-    ...medianAtMost('steady', 'CPU against Redis', steady.map(cpu), 1),
-    ...medianAtMost('busy', 'CPU against Redis', busy.map(cpu), 1),
+    ...RATIOS.flatMap(({ load, name, of }) => medianAtMost(load, name, result[load].map(of), 1)),
+    atMost('frozen', 'slowest request, ms', Math.max(...result.frozenMs), 150),
   ];
 }

@@ -35,7 +35,7 @@ function createController(patterns, extras) {
 
 const warn = message => process.send({ warning: String(message) });
 const stopping = new AbortController();
-let app, node, client, server, cache, gateway, traffic;
+let app, node, client, server, cache, gateway, traffic, storage;
 
 const metrics = () => ({ ...node.metrics(), ...client.metrics(), ...server.metrics() });
 
@@ -125,6 +125,13 @@ const COMMANDS = {
       () => [],
       error => error.failures.map(({ reason }) => reason),
     ),
+
+  async startThrottler() {
+    storage = new (await import('nestjs-gwyh/throttler')).GwyhThrottlerStorage(node);
+    await storage.onApplicationBootstrap();
+  },
+
+  isAdmitted: async caller => !(await storage.increment(caller, 600_000, 10, 600_000, 'default')).isBlocked,
 
   askGateways: () => gateway.askAll(),
 

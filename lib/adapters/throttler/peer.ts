@@ -1,0 +1,202 @@
+import type { GwyhNode, NodeId } from '../../index.js';
+import { hashOf } from '../../runtime/internal.js';
+import { STATUS_NAMESPACE } from '../../shared/index.js';
+import { type Attempt, type Count, type Hit, isBefore, type Update, type Verdict } from './count.js';
+import type { CountTable } from './count-table.js';
+
+/** How long a request waits for a replica, ms. */
+export const MAX_WAIT_MS = 100;
+
+/**
+ * That wait consists of timers of this length. If the host is short of CPU, each fires late, and the wait stretches.
+ * Otherwise a burst could starve its own decider, and so pass the limit once on each replica.
+ */
+const TICK_MS = 5;
+
+/** Hits wait this long for a message that leaves anyway, ms. */
+const COPY_DELAY_MS = 100;
+
+/** A replica that does not answer for this long loses its keys, ms. */
+const TIMEOUT_MS = 2_000;
+
+/** A message holds about this many characters of updates, and as many of calls. */
+const PAGE_LENGTH = 16_384;
+const HITS_PER_UPDATE = 8;
+
+/**
+ * | State       | The replica                                                                 |
+ * | ----------- | --------------------------------------------------------------------------- |
+ * | `absent`    | has not been heard from, or has passed its counts on                        |
+ * | `new`       | fetches its counts                                                          |
+ * | `returning` | was slow or cut off, and fetches what the others have counted in its place  |
+ * | `deciding`  | has its counts                                                              |
+ * | `leaving`   | still decides, while it copies its counts to their next holders             |
+ */
+export type State = 'absent' | 'new' | 'returning' | 'deciding' | 'leaving';
+
+/**
+ * `skipped` are the replicas that do not answer the sender. `copy` asks for a key's count, and `sync` for nothing.
+ * `rejoin` says that the sender has stopped waiting, so that others may have decided in the receiver's place.
+ */
+export type Call =
+  | ['count', key: string, Attempt, skipped: NodeId[]]
+  | ['copy' | 'reset', string]
+  | ['sync' | 'rejoin'];
+
+/** To `count`: a verdict, or the replica to ask instead. To the other calls: true. */
+export type Answer = Verdict | NodeId | true;
+
+/**
+ * A request or its reply, sent as JSON. `clock` is the sender's time, which the updates use too. `sentAt` is that moment
+ * on the receiver's clock, or a little earlier. Without it, the receiver ignores the state and the updates.
+ */
+type Message<Item> = [clock: number, sentAt: number | null, State, version: number, hasMore: boolean, Update[], Item[]];
+
+/** The replica of this process. */
+export interface OwnReplica extends Pick<Peer, 'state' | 'stateVersion'> {
+  readonly name: string;
+  readonly table: CountTable;
+  readonly peers: ReadonlyMap<NodeId, Peer>;
+  readonly unbalanced: object | undefined;
+  setState(peer: Peer, state: State, version: number): void;
+  replace(peer: Peer): void;
+}
+
+export const sleep = ({ clock }: GwyhNode, ms: number): Promise<void> =>
+  new Promise(resolve => void clock.schedule(clock.now() + ms, resolve));
+
+/** Exchanges messages with another replica. Each carries its sender's state, and the hits that wait for the receiver. */
+export class Peer {
+  readonly seed: number;
+  state: State = 'absent';
+  /** Messages can overtake each other. */
+  stateVersion = -1;
+  /** Whether it has kept a request waiting, and has not answered in time since. */
+  isSilent = false;
+  /** The first hit of each count that it has not been sent. */
+  readonly unsent = new Map<Count, Hit>();
+  /** How far its clock is ahead at least. Without that, hits that a pause has held up would count as new. */
+  private offset = { ms: -Infinity, at: 0 };
+  private readonly calls: { call: Call; resolve: (answer?: Answer) => void; onSlow?: () => void }[] = [];
+  private isSyncDue = false;
+
+  constructor(
+    readonly id: NodeId,
+    private readonly own: OwnReplica,
+  ) {
+    this.seed = hashOf(id);
+    own.table.node.clock.endOfTurn(() => void (this.isSilent ? this.syncSoon() : this.sync()));
+  }
+
+  get isRemoved(): boolean {
+    return this.own.peers.get(this.id) !== this;
+  }
+
+  /**
+   * The calls of a turn leave together. Resolves with undefined if the replica fails, and with `onSlow` also after
+   * `MAX_WAIT_MS`. That listener is called after half of this time.
+   */
+  call(call: Call, onSlow?: () => void): Promise<Answer | undefined> {
+    if (this.calls.length === 0) this.own.table.node.clock.endOfTurn(() => void this.sendCalls());
+    return new Promise(resolve => this.calls.push({ call, resolve, onSlow }));
+  }
+
+  /** Queues a count, with its hits from this one on. */
+  copy(count: Count, from: Hit): void {
+    if (!isBefore(this.unsent.get(count) ?? from, from)) this.unsent.set(count, from);
+    void this.syncSoon();
+  }
+
+  /** Exchanges the states, and resolves when neither replica has more for the other, or this one has failed. */
+  async sync(): Promise<void> {
+    while (!this.isRemoved && (await this.exchange([])).hasMore);
+  }
+
+  /** Sends what no other message has taken along, and finds out when a silent replica answers in time again. */
+  async syncSoon(): Promise<void> {
+    if (this.isSyncDue) return;
+    this.isSyncDue = true;
+    while (!this.isRemoved && (this.unsent.size > 0 || this.isSilent)) {
+      await sleep(this.own.table.node, COPY_DELAY_MS);
+      if (this.unsent.size > 0 || this.isSilent) await this.sync();
+    }
+    this.isSyncDue = false;
+  }
+
+  /** Answers a request. `answer` gets its age, ms. */
+  async serve(payload: Uint8Array, answer: (call: Call, age: number) => Promise<Answer>): Promise<Uint8Array> {
+    // A clock that has stood still makes a message seem old. Its sender repeats it with a new offset.
+    const { age, items } = this.receive<Call>(payload, TIMEOUT_MS / 2);
+    const answers = await Promise.all(items.map(call => answer(call, age)));
+    return age === Infinity ? this.encode([], answers, NaN) : this.encode(this.takePage(), answers);
+  }
+
+  private async sendCalls(): Promise<void> {
+    const { node } = this.own.table;
+    const batch = this.calls.splice(0, Math.min(PAGE_LENGTH, node.maxMessageBytes / 4) / 256);
+    if (this.calls.length > 0) void this.sendCalls();
+    let waitedMs = 0;
+    const tick = (): void => {
+      waitedMs += TICK_MS;
+      if (waitedMs === MAX_WAIT_MS / 2) for (const { onSlow } of batch) onSlow?.();
+      if (waitedMs < MAX_WAIT_MS) cancel = node.clock.schedule(node.clock.now() + TICK_MS, tick);
+      if (waitedMs < MAX_WAIT_MS) return;
+      for (const { resolve, onSlow } of batch) if (onSlow !== undefined) resolve();
+      if (!this.isSilent) void this.call(['rejoin']).then(() => this.syncSoon());
+      this.isSilent = true;
+    };
+    let cancel = node.clock.schedule(node.clock.now() + TICK_MS, tick);
+    const { answers } = await this.exchange(batch.map(({ call }) => call));
+    cancel();
+    batch.forEach(({ resolve }, i) => resolve(answers[i]));
+  }
+
+  private async exchange(calls: Call[], page = this.takePage()): Promise<{ hasMore: boolean; answers: Answer[] }> {
+    const { name, table } = this.own;
+    const options = { namespace: STATUS_NAMESPACE, member: this.id, timeoutMs: TIMEOUT_MS };
+    const startedAt = table.now;
+    const hadMore = this.unsent.size > 0 || this.own.unbalanced !== undefined;
+    // The node's own warnings report a member that is lost.
+    const reply = await table.node.request(`${name}:sync`, this.encode(page, calls), options).catch(() => undefined);
+    if (reply === undefined && !this.isRemoved) this.own.replace(this);
+    if (reply === undefined) return { hasMore: false, answers: [] };
+    const { age, hasMore, items: answers } = this.receive<Answer>(reply.payload, Infinity);
+    if (table.now - startedAt <= MAX_WAIT_MS) this.isSilent = false;
+    return { hasMore: age === Infinity ? (await this.exchange([], page)).hasMore : hasMore || hadMore, answers };
+  }
+
+  private takePage(): Update[] {
+    const page: Update[] = [];
+    let room = Math.min(PAGE_LENGTH, this.own.table.node.maxMessageBytes / 4);
+    for (const [count, from] of this.unsent) {
+      const hits = count.hitsFrom(from, HITS_PER_UPDATE + 1);
+      this.unsent.delete(count);
+      if (hits.length > HITS_PER_UPDATE) this.unsent.set(count, hits.pop()!);
+      page.push([count.key, count.limit, count.windowEnd, count.blockEnd, hits]);
+      room -= count.key.length + 40 * (hits.length + 1);
+      if (room <= 0) break;
+    }
+    return page;
+  }
+
+  /** JSON has null for a number that is not finite, such as an offset that is unknown. */
+  private encode(page: Update[], items: Call[] | Answer[], offsetMs = this.offset.ms): Uint8Array {
+    const { table, state, stateVersion, unbalanced } = this.own;
+    const status = [state, stateVersion, this.unsent.size > 0 || unbalanced !== undefined];
+    return Buffer.from(JSON.stringify([table.now, Math.floor(table.now + offsetMs), ...status, page, items]));
+  }
+
+  /** The age is infinite if the message's state and updates were ignored. */
+  private receive<Item>(payload: Uint8Array, maxAge: number): { age: number; hasMore: boolean; items: Item[] } {
+    const json = Buffer.from(payload).toString();
+    const [clock, sentAt, state, version, hasMore, updates, items] = JSON.parse(json) as Message<Item>;
+    const { now } = this.own.table;
+    // The quickest recent message is the best measure. Its sender's clock may run 1 % slower than this one.
+    this.offset = { ms: Math.max(clock - now, this.offset.ms - (now - this.offset.at) / 100), at: now };
+    if (sentAt === null || now - sentAt > maxAge) return { age: Infinity, hasMore, items };
+    const shift = Math.min(now, sentAt) - clock;
+    for (const update of updates) this.own.table.update(update[0], count => count.merge(update, shift, now));
+    if (version > this.stateVersion) this.own.setState(this, state, version);
+    return { age: now - sentAt, hasMore, items };
+  }
+}

@@ -1,0 +1,3 @@
+import { testBursts } from '../../integration/adapters/throttler-suite.js';
+
+testBursts(24);
