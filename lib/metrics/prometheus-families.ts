@@ -44,7 +44,6 @@ export interface Family {
 }
 
 export const DROPS_NAME = 'gwyh_drops_total';
-const DROP_PREFIX = 'drop.';
 const DURATION = 'gwyh_pattern_duration_seconds';
 const BUCKET = `${DURATION}_bucket`;
 const BUCKET_LABELS = [...LATENCY_BOUNDS_MS.map(ms => ms / 1_000), '+Inf'].map(le => ({ le }));
@@ -65,6 +64,15 @@ export function labelPatterns(rows: readonly PatternStatistics[], common: Labels
 function family([name, help, aggregator]: Definition, seriesOf: Family['seriesOf']): Family {
   const type = name.endsWith('_total') ? 'counter' : 'gauge';
   return { name, type, help, aggregator: aggregator ?? 'sum', seriesOf };
+}
+
+/** The node's metrics whose keys are the prefix and a reason. */
+function perReason(definition: Definition, prefix: string): Family {
+  return family(definition, ({ node = {} }) =>
+    Object.entries(node)
+      .filter(([key]) => key.startsWith(prefix))
+      .map(([key, value]) => ({ value, labels: { reason: key.slice(prefix.length) } })),
+  );
 }
 
 function perKey(part: Part, table: Record<string, Definition>): Family[] {
@@ -166,10 +174,10 @@ export const FAMILIES: readonly Family[] = [
   ...perKey('client', CLIENT),
   ...perKey('server', SERVER),
   ...cacheFamilies(),
-  family([DROPS_NAME, 'Dropped datagrams, frames and messages.'], ({ node = {} }) =>
-    Object.entries(node)
-      .filter(([key]) => key.startsWith(DROP_PREFIX))
-      .map(([key, value]) => ({ value, labels: { reason: key.slice(DROP_PREFIX.length) } })),
+  perReason([DROPS_NAME, 'Dropped datagrams, frames and messages.'], 'drop.'),
+  perReason(
+    ['gwyh_flooding', '1 for the reason why this node floods events instead of fanning them out.', 'max'],
+    'flooding.',
   ),
   family(['gwyh_info', 'Always 1. The labels name the service and its versions.', 'max'], ({ instance }) => {
     const { service, version = '', libraryVersion } = instance;

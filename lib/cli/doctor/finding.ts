@@ -13,6 +13,7 @@ export interface Finding {
     | 'buffers'
     | 'sockets'
     | 'zones'
+    | 'gossip'
     | 'caches'
     | 'setup'
     | 'handlers'

@@ -83,7 +83,7 @@ export class Liveness {
     }
     // In a mass failure any link may have failed together with its monitors, so ping all quiet links.
     if (this.membership.suspicions.size > this.peers.links.length)
-      this.pingLinks(link => !isFresh(link, this.context.options.heartbeat, Infinity, now), now);
+      this.heartbeats.pingLinks(now, link => !isFresh(link, this.context.options.heartbeat, Infinity, now));
   }
 
   /**
@@ -118,13 +118,8 @@ export class Liveness {
 
   /** Pings all links and dials random members, to find responsive helpers. */
   private seekOthers(now: number): void {
-    this.pingLinks(() => true, now);
+    this.heartbeats.pingLinks(now);
     this.membership.isolation.linksSilent(now);
-  }
-
-  private pingLinks(isAsked: (link: Peer) => boolean, now: number): void {
-    for (const link of this.peers.links)
-      if (link.heartbeat.isAnswered && isAsked(link)) this.heartbeats.ping(link, now);
   }
 
   private endpointOf(id: NodeId): Endpoint | undefined {

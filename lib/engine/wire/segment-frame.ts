@@ -10,6 +10,9 @@ import { type MessagePackWriter, uintSize } from './message-pack-writer.js';
 /** Hop limit, far above any overlay's diameter. Fits one MessagePack byte, so forwarders increment it in place. */
 export const MAX_HOPS = 127;
 
+/** The `hops` of a segment that its origin has sent to every member. It has crossed one link. */
+export const FANNED_OUT = 0;
+
 /** Offset of `hops` in an encoded frame, after the array header and the type. */
 export const HOPS_OFFSET = 2;
 

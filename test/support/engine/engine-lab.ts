@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { decode } from '@msgpack/msgpack';
+import { Dissemination } from '../../../lib/engine/broadcast/dissemination.js';
+import { Mesh } from '../../../lib/engine/broadcast/fan-out/mesh.js';
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
 import { Handshakes } from '../../../lib/engine/crypto/handshake/handshakes.js';
 import { createSession } from '../../../lib/engine/crypto/handshake/session-keys.js';
@@ -9,6 +11,8 @@ import { EngineContext } from '../../../lib/engine/context/engine-context.js';
 import { ENGINE_DEFAULTS, type EngineOptions } from '../../../lib/engine/context/engine-options.js';
 import type { Endpoint } from '../../../lib/engine/base/endpoint.js';
 import type { NodeId } from '../../../lib/engine/base/node-id.js';
+import type { MemberTable } from '../../../lib/engine/membership/member-table.js';
+import { OwnRecord } from '../../../lib/engine/membership/own-record.js';
 import type { Peer } from '../../../lib/engine/peers/peer.js';
 import { PeerTable } from '../../../lib/engine/peers/peer-table.js';
 import { Transmits } from '../../../lib/engine/peers/transmits.js';
@@ -65,6 +69,12 @@ export class EngineLab {
       onService?.(peer, now);
     };
     this.peers = new PeerTable(this.context, this.sessions, { serviceDue: service, linkAdded: () => undefined });
+  }
+
+  createDissemination(table: MemberTable, boot: number): Dissemination {
+    const { context, peers } = this;
+    const mesh = new Mesh(context, peers, { table, self: new OwnRecord(context.options, boot) }, this.handshakes);
+    return new Dissemination(context, peers, table, boot, 0, mesh);
   }
 
   /** Nobody answers them. They draw their own random bytes, so that a dial changes no other choice. */

@@ -28,8 +28,11 @@ it('every metric is typed, documented, and present before the start', () => {
   expect(Object.keys(node.metrics())).toEqual(Object.keys(ZERO_METRICS));
   expect(Object.keys(new GwyhServer(node).metrics()).sort()).toEqual(Object.keys(SERVER).sort());
   expect(Object.keys(new GwyhClientProxy(node).metrics()).sort()).toEqual(Object.keys(CLIENT).sort());
-  const page = readPage('reference/metrics.md') + readPage('internals/protocol-metrics.md');
-  const names = Object.keys({ ...ZERO_METRICS, ...CLIENT, ...SERVER }).map(name => name.replace('drop.', ''));
+  const page =
+    readPage('reference/metrics.md') + readPage('internals/protocol-metrics.md') + readPage('operations/monitoring.md');
+  const names = Object.keys({ ...ZERO_METRICS, ...CLIENT, ...SERVER }).map(name =>
+    name.replace(/^(drop|flooding)\./, ''),
+  );
   expect(names.filter(name => !name.startsWith('handshake.') && !page.includes(`\`${name}\``))).toEqual([]);
 });
 
@@ -47,6 +50,7 @@ it('reports current values, read once per scrape', async () => {
         'gwyh_members{gwyh_cluster="default"} 1',
         'gwyh_ready{gwyh_cluster="default"} 1',
         'gwyh_cache_entries{gwyh_cluster="default"} 0',
+        'gwyh_flooding{gwyh_cluster="default",reason="loss"} 0',
         'gwyh_drops_total{gwyh_cluster="default",reason="forged"} 0',
       ]),
     );

@@ -1,4 +1,5 @@
 import { randomUnit } from '../../base/random.js';
+import { NEAR_MS } from '../../congestion/round-trip.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
@@ -58,12 +59,9 @@ const BURST_INTERVAL_MS = 1;
 const BURST_DUPLICATES = 32;
 
 /**
- * A burst that comes straight from an origin within this round trip needs no forwarder, ms. A forwarder could only seem faster
- * because the origin serves its links in turn.
+ * A burst that comes straight from a near origin needs no forwarder, which could only seem faster because the origin serves
+ * its links in turn. It counts as interrupted after this long without data, ms. Outlasts a garbage collection at the origin.
  */
-export const NEAR_ORIGIN_MS = 5;
-
-/** Such a burst counts as interrupted after this long without data, ms. Outlasts a garbage collection at the origin. */
 export const DIRECT_BURST_GAP_MS = 50;
 
 /** A stream keeps a single source for this long after it last saturated the way here, ms. */
@@ -237,7 +235,7 @@ export class BroadcastTree {
   }
 
   private noteDirect({ routing }: OriginStream, origin: StreamLink, now: number): void {
-    const isNear = origin.peer.roundTrip.minimumMs < NEAR_ORIGIN_MS;
+    const isNear = origin.peer.roundTrip.minimumMs < NEAR_MS;
     if (isNear && origin.isEager && routing.intervalMs < BURST_INTERVAL_MS)
       routing.directUntil = now + DIRECT_BURST_GAP_MS;
   }

@@ -1,7 +1,6 @@
 import { DATA_OVERHEAD, MAX_FRAME_BYTES } from '../../../../lib/engine/base/limits.js';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
 import { Timer, TimerHeap } from '../../../../lib/engine/base/timer-heap.js';
-import { Dissemination } from '../../../../lib/engine/broadcast/dissemination.js';
 import { DedupeWindow } from '../../../../lib/engine/broadcast/stream/dedupe-window.js';
 import { readMaskedHeader, unmasked } from '../../../../lib/engine/crypto/data-header.js';
 import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
@@ -113,7 +112,7 @@ function frames(): Operation[] {
 function forward(): Operation {
   const lab = new EngineLab();
   const links = [1, 2, 3, 4].map(number => lab.meet(number, { isSubscriber: true }));
-  const dissemination = new Dissemination(lab.context, lab.peers, new MemberTable(), 5, 0);
+  const dissemination = lab.createDissemination(new MemberTable(), 5);
   const packer = new Packer(lab.context);
   const reader = new MessagePackReader();
   let plaintext = new Uint8Array(0);

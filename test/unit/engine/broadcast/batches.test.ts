@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  DIRECT_BURST_GAP_MS,
-  MAX_DIRECT_LAG_MS,
-  NEAR_ORIGIN_MS,
-} from '../../../../lib/engine/broadcast/routing/broadcast-tree.js';
+import { DIRECT_BURST_GAP_MS, MAX_DIRECT_LAG_MS } from '../../../../lib/engine/broadcast/routing/broadcast-tree.js';
+import { NEAR_MS } from '../../../../lib/engine/congestion/round-trip.js';
 import type { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
@@ -117,7 +114,7 @@ function isExpected(roundTripMs: number, afterMs: number): boolean {
 describe("an IHAVE that is ahead of the origin's burst", () => {
   it('opens no gap while a nearby origin is sending', () => expect(isExpected(1, 10)).toBe(false));
   it('opens one when the origin has stopped', () => expect(isExpected(1, DIRECT_BURST_GAP_MS)).toBe(true));
-  it('opens one when the origin is far away', () => expect(isExpected(NEAR_ORIGIN_MS, 10)).toBe(true));
+  it('opens one when the origin is far away', () => expect(isExpected(NEAR_MS, 10)).toBe(true));
 
   it("opens one when the origin's link stays behind", () => {
     const lab = new BroadcastLab();

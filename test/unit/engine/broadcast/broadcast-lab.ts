@@ -1,4 +1,4 @@
-import { Dissemination } from '../../../../lib/engine/broadcast/dissemination.js';
+import type { Dissemination } from '../../../../lib/engine/broadcast/dissemination.js';
 import type { OriginStream } from '../../../../lib/engine/broadcast/stream/origin-stream.js';
 import type { Streams } from '../../../../lib/engine/broadcast/stream/streams.js';
 import type { EngineOptions } from '../../../../lib/engine/context/engine-options.js';
@@ -29,7 +29,7 @@ export class BroadcastLab extends EngineLab {
 
   constructor(overrides: Partial<EngineOptions> = {}) {
     super(overrides);
-    this.dissemination = new Dissemination(this.context, this.peers, this.members, BOOT, 0);
+    this.dissemination = this.createDissemination(this.members, BOOT);
     this.dissemination.joined(0);
   }
 

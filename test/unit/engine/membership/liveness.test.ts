@@ -21,7 +21,12 @@ function start(members = MEMBERS) {
   const listener = { membersChanged: ignore, memberSuspected: ignore, handshakeNeeded: () => told.push('others') };
   membership = new Membership(lab.context, lab.peers, health, 1, listener);
   ({ handshakes } = lab);
-  const heartbeats = new Heartbeats(lab.context, lab.peers, { membership, isReady: () => true, heartbeatSent: ignore });
+  const heartbeats = new Heartbeats(lab.context, lab.peers, {
+    membership,
+    isReady: () => true,
+    heartbeatSent: ignore,
+    fanOut: { isActive: false },
+  });
   tap(handshakes, 'dial', (_now, endpoint) => dials.push(endpoint));
   tap(heartbeats, 'ping', ({ id }) => pings.push(numberOf(id)));
   liveness = new Liveness(lab.context, lab.peers, membership, health, handshakes, heartbeats, {

@@ -14,6 +14,7 @@ function start(options = {}) {
     'linkSilent',
     'feedRefused',
     'heartbeatSent',
+    'heartbeatReceived',
     'heartbeatAnswered',
   ];
   listener = {
@@ -22,6 +23,7 @@ function start(options = {}) {
     linkChanged: vi.fn<() => void>(changed => lab.peers.refreshLink(changed)),
     membership: { digest: 1, digestReceived() {}, updates: { piggyback() {} } },
     isReady: () => true,
+    fanOut: { isActive: false, wantsSessions: () => false },
   };
   heartbeats = new Heartbeats(lab.context, lab.peers, listener);
   [peer, counter] = [lab.meet(1, { answeredAfterMs: 10 }), 0];

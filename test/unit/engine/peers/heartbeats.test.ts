@@ -66,6 +66,8 @@ function startLab(overrides: ConstructorParameters<typeof EngineLab>[0] = {}): v
     },
     feedRefused: () => told.push('refused'),
     heartbeatSent: () => undefined,
+    heartbeatReceived: () => undefined,
+    fanOut: { isActive: false, wantsSessions: () => false },
     heartbeatAnswered: peer => measured.push(peer.roundTrip.minimumMs),
     membership: {
       digest: DIGEST,

@@ -9,6 +9,7 @@ const HELLO = {
   advertised: { address: '192.0.2.1', port: 6969 },
   isObserver: false,
   usesBridges: false,
+  takesFanOut: true,
 };
 const ADVERTISED = Uint8Array.of(192, 0, 2, 1, 0x1b, 0x39);
 
@@ -43,12 +44,14 @@ describe('the handshake payload', () => {
       advertised: undefined,
       isObserver: false,
       usesBridges: false,
+      takesFanOut: true,
     });
   });
 
-  it('of release 0.16.0 has further bits, which are ignored', () => {
+  it('of release 0.16.0 takes no fan-out, and has further bits, which are ignored', () => {
     const payloads = [1_491, 1_122].map(bits => encode(['eu-west-1', 1_700_000_000_000, ADVERTISED, bits, 16]));
-    expect(payloads.map(decodeHelloPayload)).toEqual([HELLO, { ...HELLO, isObserver: true }]);
+    const hello = { ...HELLO, takesFanOut: false };
+    expect(payloads.map(decodeHelloPayload)).toEqual([hello, { ...hello, isObserver: true }]);
   });
 
   it('counts as unadvertised with an endpoint that must not be dialled', () => {
