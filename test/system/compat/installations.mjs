@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import compiler from '@typescript/native';
 import ts from 'typescript';
@@ -19,6 +20,8 @@ const WORK = join(ROOT, 'dist/compat');
 
 export const appDirectory = version => join(WORK, 'apps', version);
 export const packageDirectory = version => join(appDirectory(version), 'node_modules/nestjs-gwyh');
+export const load = (version, part) =>
+  import(pathToFileURL(join(packageDirectory(version), 'dist/lib', part, 'index.js')));
 export const readManifest = version => JSON.parse(readFileSync(join(packageDirectory(version), 'package.json')));
 
 /** Without the caller's GWYH_* variables, which could point the nodes at a real cluster. */

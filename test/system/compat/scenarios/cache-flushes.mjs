@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { CURRENT, packageDirectory, RELEASE } from '../installations.mjs';
+import { CURRENT, load, RELEASE } from '../installations.mjs';
 
 const KEYS = [`hex:${'5e0c91d7'.repeat(8)}`];
 const INSTANCES = 4;
 const logger = { log() {}, warn() {}, error() {} };
-
-const load = (version, part) => import(pathToFileURL(join(packageDirectory(version), 'dist/lib', part, 'index.js')));
 
 /** Runs on a virtual network, where both deploys meet the same faults and the counts do not depend on the machine. */
 export async function cacheFlushes() {
