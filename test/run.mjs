@@ -42,6 +42,7 @@ const SCRIPTS = {
     load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
     fleet: bench('fleet/check-crash.js'),
     shortage: bench('fleet/check-shortage.js'),
+    'fan-out': bench('fleet/check-fan-out.js'),
     healing: netns('healing/main.js'),
   },
   bench: {

@@ -1,11 +1,10 @@
 /** `test:system -- shortage`: Nest processes share one core with busy loops for a minute, and must then recover. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { end, pause, runWithChildren, startProgram } from '../processes.js';
+import { pause, runWithChildren } from '../processes.js';
 import { withSharedHost } from '../shared-host.js';
 import { passWindow, Replicas, SEED_PORT, startNodes } from './replicas.js';
+import { confineToOneCore, whileCoreIsBusy } from './shortage.js';
 
 const OPTIONS = {
   replicas: { type: 'string', default: '32' },
@@ -17,13 +16,9 @@ const OPTIONS = {
   'warm-up': { type: 'string', default: '0' },
 } as const;
 
-/** It ends with this process at the latest. */
-const BUSY_LOOP = 'while kill -0 $PPID; do :; done';
-
 await runWithChildren(() =>
   withSharedHost(async host => {
     const { values } = parseArgs({ options: OPTIONS });
-    const [, core] = /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))!;
     const replicas = await Replicas.start('gwyh', Number(values.replicas), host);
     const count = Number(values.bystanders);
     const others = {
@@ -33,16 +28,12 @@ await runWithChildren(() =>
       listens: false,
     };
     const [bystanders] = await startNodes(host, others);
-    for (const pid of replicas.pids) execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core!, `${pid}`]);
+    confineToOneCore(replicas.pids);
     await pause(10_000);
 
     await replicas.emit(Number(values.rate));
     await pause(1_000 * Number(values['warm-up']));
-    const loops = Array.from({ length: Number(values.loops) }, () =>
-      startProgram('taskset', ['--cpu-list', core!, 'sh', '-c', BUSY_LOOP]),
-    );
-    const windows = new Map([['In the shortage', await passWindow(60)]]);
-    await Promise.all(loops.map(end));
+    const windows = new Map([['In the shortage', await whileCoreIsBusy(Number(values.loops), () => passWindow(60))]]);
     for (const seconds of [0, 20, 40]) windows.set(`From ${seconds} s after it`, await passWindow(20));
     const last = await passWindow(15);
     windows.set('From a minute after it', last);

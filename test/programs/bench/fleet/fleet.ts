@@ -1,5 +1,5 @@
 import type { Bench } from '../bench.js';
-import { choicesOption, countOption, nodesOption } from '../list-option.js';
+import { choicesOption, countOption, listOption, nodesOption } from '../list-option.js';
 import { cpuSeconds, pause } from '../processes.js';
 import { checkRequirements } from '../requirements.js';
 import { withSharedHost } from '../shared-host.js';
@@ -9,12 +9,12 @@ import { passWindow, Replicas } from './replicas.js';
 import {
   type Contender,
   CONTENDERS,
-  cpuRatios,
   type Figures,
   FLEET_COLUMNS,
   fleetCells,
   type FleetResult,
   LOW_RATE,
+  ratios,
   type Row,
   type Run,
   TURN_SECONDS,
@@ -37,13 +37,14 @@ export const fleet: Bench<FleetResult> = {
     const defaults = isQuick ? QUICK : FLEET_DEFAULTS;
     const runCount = countOption(args, '--runs') ?? defaults.runs;
     const warmUpSeconds = countOption(args, '--warm-up') ?? defaults.warmUpSeconds;
-    const contenders = choicesOption(args, '--only', CONTENDERS);
+    const [release] = listOption(args, '--release') ?? [];
+    const contenders = choicesOption(args, '--only', CONTENDERS).filter(each => each !== 'release' || release);
     for (const broker of ['redis', 'nats'] as const) checkRequirements('fleet', ['ip'], broker);
     const rows: Row[] = [];
     for (const size of nodesOption(args, 2) ?? defaults.sizes) {
       await withSharedHost(async host => {
         const fleets = new Map<Contender, Replicas>();
-        for (const contender of contenders) fleets.set(contender, await Replicas.start(contender, size, host));
+        for (const contender of contenders) fleets.set(contender, await Replicas.start(contender, size, host, release));
         progress(`${size} replicas, warm-up`);
         for (const replicas of fleets.values()) await replicas.emit(LOW_RATE);
         await pause(1_000 * warmUpSeconds);
@@ -64,8 +65,17 @@ export const fleet: Bench<FleetResult> = {
 
 function judge({ rows }: FleetResult): Verdict[] {
   return rows
-    .filter(({ replicas, eventsPerSecond }) => replicas === 24 && eventsPerSecond === LOW_RATE)
-    .flatMap(row => medianAtMost('24 replicas, gwyh / Redis', 'CPU', cpuRatios(row), 3.5));
+    .filter(({ replicas, eventsPerSecond }) => replicas >= 24 && eventsPerSecond === LOW_RATE)
+    .flatMap(row => {
+      const title = `${row.replicas} replicas`;
+      const datagrams = row.runs.flatMap(({ gwyh }) => gwyh?.datagrams ?? []);
+      return [
+        ...medianAtMost(title, 'datagrams for a delivery', datagrams, 1.5),
+        ...medianAtMost(title, 'CPU, times Redis', ratios(row, 'cpuMs', 'gwyh', 'redis'), 3.2),
+        ...medianAtMost(title, 'p50, times the other build', ratios(row, 'p50Ms', 'gwyh', 'release'), 1),
+        ...medianAtMost(title, 'p99, times the other build', ratios(row, 'p99Ms', 'gwyh', 'release'), 1),
+      ];
+    });
 }
 
 async function takeTurns(fleets: Map<Contender, Replicas>, eventsPerSecond: number, length: number): Promise<Run[]> {
@@ -79,12 +89,15 @@ async function takeTurns(fleets: Map<Contender, Replicas>, eventsPerSecond: numb
 async function takeTurn(replicas: Replicas, eventsPerSecond: number): Promise<Figures> {
   await replicas.emit(eventsPerSecond);
   await pause(LEAD_IN_MS);
+  const receivedBefore = await replicas.total('datagramsReceived');
   const before = cpuSeconds(replicas.pids);
   const window = await passWindow(TURN_SECONDS);
   const seconds = cpuSeconds(replicas.pids) - before;
+  const received = (await replicas.total('datagramsReceived')) - receivedBefore;
   await replicas.emit(0);
   await pause(DRAIN_MS);
   const { sent, lost, p50Ms, p99Ms } = await replicas.outcomeOf(window);
   const coreShare = (100 * seconds) / TURN_SECONDS / replicas.count;
-  return { cpuMs: (1_000 * seconds) / sent, coreShare, p50Ms, p99Ms, lost };
+  const datagrams = received > 0 ? received / sent / (replicas.count - 1) : undefined;
+  return { cpuMs: (1_000 * seconds) / sent, coreShare, datagrams, p50Ms, p99Ms, lost };
 }

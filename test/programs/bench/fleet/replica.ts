@@ -8,7 +8,7 @@ import { until } from '../processes.js';
 import type { Setup } from './replicas.js';
 import { FLEET_KEYS, Traffic } from './traffic.js';
 
-const { transport, index, count, host, port } = JSON.parse(process.argv[2]!) as Setup;
+const { transport, index, count, host, port, library } = JSON.parse(process.argv[2]!) as Setup;
 const logger: ['error'] = ['error'];
 const traffic = new Traffic();
 
@@ -25,13 +25,13 @@ class CacheController {
 class AppModule {}
 
 async function joinCluster(): Promise<ClientProxy> {
-  const path = process.env.BENCH_LIBRARY ?? '../../../../lib/index.js';
+  const path = library ?? '../../../../lib/index.js';
   const { GwyhClientProxy, GwyhModule, GwyhNode } = (await import(path)) as typeof Library;
-  const imports = [
-    GwyhModule.forRoot({ bind: `${host}:${port + index}`, peers: [`${host}:${port}`], keys: FLEET_KEYS }),
-  ];
+  const peers = [port, port + count - 1].map(seed => `${host}:${seed}`);
+  const imports = [GwyhModule.forRoot({ bind: `${host}:${port + index}`, peers, keys: FLEET_KEYS })];
   const app = await NestFactory.createApplicationContext({ module: AppModule, imports }, { logger });
   const node = app.get(GwyhNode);
+  traffic.node = node;
   node.on('missed', () => traffic.recordMissed());
   await until(() => node.members().length >= count - 1, 240_000, 'the other replicas');
   return app.get(GwyhClientProxy);
@@ -49,5 +49,5 @@ async function connectToBroker(): Promise<ClientProxy> {
   return client;
 }
 
-const client = await (transport === 'gwyh' ? joinCluster() : connectToBroker());
+const client = await (transport === 'redis' || transport === 'nats' ? connectToBroker() : joinCluster());
 traffic.serve(null, sentAtUs => client.emit('cache.invalidate', { key: `product:${index}`, from: index, sentAtUs }));

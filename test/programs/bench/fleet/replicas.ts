@@ -1,12 +1,14 @@
+import { resolve } from 'node:path';
 import { nowUs } from '../clock.js';
 import type { Host } from '../hosts.js';
-import { pause, Worker } from '../processes.js';
+import { pause, until, Worker } from '../processes.js';
 import { percentile } from '../statistics.js';
 import { type Broker, startBroker } from '../transports/broker.js';
 import type { Contender } from './result.js';
 import type { Tally, Window } from './traffic.js';
 
 export const SEED_PORT = 7_000;
+const RELEASE_SEED_PORT = 8_000;
 
 export interface Setup {
   readonly transport: Contender;
@@ -15,6 +17,8 @@ export interface Setup {
   readonly host: string;
   /** The broker's, or the first replica's. */
   readonly port: number;
+  /** The `index.js` of another build. */
+  readonly library: string | undefined;
 }
 
 export interface NodesSetup {
@@ -35,20 +39,43 @@ export interface Outcome extends Omit<Tally, 'delaysMs'> {
 /** Processes in which every replica emits and listens. */
 export class Replicas {
   constructor(
-    private readonly workers: readonly Worker[],
+    private readonly workers: Worker[],
     readonly count = workers.length,
     private readonly broker?: Broker,
+    private readonly startWorker?: (index: number) => Promise<Worker>,
   ) {}
 
-  /** Starts one Nest process for each. */
-  static async start(transport: Contender, count: number, { address, prefix }: Host): Promise<Replicas> {
-    const broker = transport === 'gwyh' ? undefined : await startBroker(transport, address, prefix);
-    const starting = Array.from({ length: count }, async (_, index) => {
-      const setup: Setup = { transport, index, count, host: address, port: broker?.port ?? SEED_PORT };
+  /**
+   * Starts one Nest process for each.
+   * @param release the `index.js` of the contender `release`. It must lie in this checkout, to use the same Nest.
+   */
+  static async start(transport: Contender, count: number, host: Host, release?: string): Promise<Replicas> {
+    const { address, prefix } = host;
+    const hasBroker = transport === 'redis' || transport === 'nats';
+    const broker = hasBroker ? await startBroker(transport, address, prefix) : undefined;
+    const library = transport === 'release' ? resolve(release!) : undefined;
+    const port = broker?.port ?? (library === undefined ? SEED_PORT : RELEASE_SEED_PORT);
+    async function startWorker(index: number): Promise<Worker> {
+      const setup: Setup = { transport, index, count, host: address, port, library };
       const [worker] = await Worker.start(new URL('replica.js', import.meta.url), [JSON.stringify(setup)], { prefix });
       return worker;
-    });
-    return new Replicas(await Promise.all(starting), count, broker);
+    }
+    const workers = await Promise.all(Array.from({ length: count }, (_, index) => startWorker(index)));
+    return new Replicas(workers, count, broker, startWorker);
+  }
+
+  /** Stops a replica gracefully, and starts another in its place. That one emits after the next `emit()`. */
+  async replace(index: number): Promise<void> {
+    const old = this.workers[index]!;
+    old.signal('SIGTERM');
+    await until(() => old.hasExited, 60_000, 'the end of a replica');
+    this.workers[index] = await this.startWorker!(index);
+  }
+
+  /** The sum of a metric of the nodes. */
+  async total(metric: string): Promise<number> {
+    const values = await Promise.all(this.workers.map(worker => worker.ask<number>({ metric })));
+    return values.reduce((sum, value) => sum + value);
   }
 
   /** Includes the broker's. */

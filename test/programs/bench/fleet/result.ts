@@ -1,6 +1,6 @@
 import { spreadText, sumText } from '../../report/text.js';
 
-export const CONTENDERS = ['gwyh', 'redis', 'nats'] as const;
+export const CONTENDERS = ['gwyh', 'release', 'redis', 'nats'] as const;
 export type Contender = (typeof CONTENDERS)[number];
 
 export const LOW_RATE = 12;
@@ -11,6 +11,8 @@ export interface Figures {
   readonly cpuMs: number;
   /** Percent of a core, for each replica. */
   readonly coreShare: number;
+  /** For each delivery, including heartbeats. Not measured for the brokers. */
+  readonly datagrams?: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly lost: number;
@@ -29,8 +31,8 @@ export interface FleetResult {
   readonly rows: readonly Row[];
 }
 
-export function cpuRatios({ runs }: Row, own: Contender = 'gwyh', other: Contender = 'redis'): number[] {
-  return runs.flatMap(({ [own]: ours, [other]: theirs }) => (ours && theirs ? ours.cpuMs / theirs.cpuMs : []));
+export function ratios({ runs }: Row, figure: 'cpuMs' | 'p50Ms' | 'p99Ms', own: Contender, other: Contender): number[] {
+  return runs.flatMap(({ [own]: ours, [other]: theirs }) => (ours && theirs ? ours[figure] / theirs[figure] : []));
 }
 
 export const FLEET_COLUMNS = [
@@ -39,17 +41,19 @@ export const FLEET_COLUMNS = [
   'Transport',
   'CPU, times Redis',
   '% of a core each',
+  'Datagrams a delivery',
   'p50 ms',
   'p99 ms',
   'Lost',
 ];
-const TITLES = { gwyh: 'gwyh', redis: 'Redis', nats: 'NATS' };
+const TITLES = { gwyh: 'gwyh', release: 'gwyh, other build', redis: 'Redis', nats: 'NATS' };
 
 export function fleetCells(rows: readonly Row[]): string[][] {
   return rows.flatMap(row =>
     CONTENDERS.filter(contender => row.runs[0]![contender]).map(contender => {
-      const all = (name: keyof Figures): number[] => row.runs.map(run => run[contender]![name]);
-      const spreads = [cpuRatios(row, contender), all('coreShare'), all('p50Ms'), all('p99Ms')].map(spreadText);
+      const all = (name: keyof Figures) => row.runs.map(run => run[contender]![name]);
+      const cpu = ratios(row, 'cpuMs', contender, 'redis');
+      const spreads = [cpu, all('coreShare'), all('datagrams'), all('p50Ms'), all('p99Ms')].map(spreadText);
       return [`${row.replicas}`, `${row.eventsPerSecond}`, TITLES[contender], ...spreads, sumText(all('lost'))];
     }),
   );

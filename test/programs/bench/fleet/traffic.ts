@@ -8,7 +8,7 @@ export interface Window {
   readonly toUs: number;
 }
 
-export type Question = { readonly eventsPerSecond: number } | Window;
+export type Question = { readonly eventsPerSecond: number } | { readonly metric: string } | Window;
 
 /** The events that were emitted in a window. */
 export interface Tally {
@@ -23,6 +23,8 @@ export interface Tally {
 /** A worker's side of a fleet: emits at random times, and records what arrives. */
 export class Traffic {
   readonly downs: string[] = [];
+  /** Unset on a broker. */
+  node: { metrics(): Record<string, number> } | undefined;
   private readonly missedAtUs: number[] = [];
   private readonly sentAtUs: number[] = [];
   private readonly arrivals: { readonly sentAtUs: number; readonly delayMs: number }[] = [];
@@ -37,9 +39,10 @@ export class Traffic {
   }
 
   serve(hello: unknown, emit: (sentAtUs: number) => void): void {
-    serveQuestions<Question>(hello, question =>
-      'fromUs' in question ? this.tally(question) : this.plan(question.eventsPerSecond, nowUs(), emit),
-    );
+    serveQuestions<Question>(hello, question => {
+      if ('metric' in question) return this.node?.metrics()[question.metric] ?? 0;
+      return 'fromUs' in question ? this.tally(question) : this.plan(question.eventsPerSecond, nowUs(), emit);
+    });
   }
 
   /** Counts from the planned times, so that a process that is short of CPU does not emit less. */

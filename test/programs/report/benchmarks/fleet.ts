@@ -8,7 +8,7 @@ export const fleet: Section<FleetResult> = {
   countRuns: results => results[0]!.rows[0]!.runs.length,
   body: results => [
     `Each replica is a Nest process with the README's example of the transport, and emits at random times. The rate is that of all replicas together.
-gwyh sends directly among up to 17 replicas, and gossips among more.`,
+Up to 17 replicas acknowledge each event. Among more, gwyh [fans events out](../how-it-works.md#direct-events-and-gossip) without that.`,
     `After a warm-up of ${results[0]!.warmUpSeconds} s, the transports take turns of ${TURN_SECONDS} s. CPU is that of all processes, including the broker,
 heartbeats and the compiler's threads. Latency runs from \`emit()\` to each handler. It grows with the replicas, because they share the cores.`,
     markdownTable(FLEET_COLUMNS, fleetCells(results.flatMap(({ rows }) => rows))),
