@@ -149,6 +149,8 @@ it('a replica that stops gracefully deletes its row', async () => {
 describe('the recipes on pg', () => {
   const subject = {};
   beforeAll(async () => {
+    // Their cron job writes to the same table.
+    await Promise.all(replicas.map(each => each.kill()));
     const { DurableValues } = await import(join(folder, 'durable-values.js'));
     const { OneTimeCodes } = await import(join(folder, 'one-time-codes.js'));
     const values = new DurableValues(pool);
