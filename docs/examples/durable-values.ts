@@ -59,7 +59,9 @@ export class DurableValues {
   }
 
   private deleteExpired() {
-    return this.run('DELETE FROM durable_values WHERE expires_at <= now()', []);
+    // Replicas that waited for each other's rows could deadlock.
+    const expired = 'SELECT name FROM durable_values WHERE expires_at <= now() FOR UPDATE SKIP LOCKED';
+    return this.run(`DELETE FROM durable_values WHERE name IN (${expired})`, []);
   }
 
   private async run(sql: string, values: unknown[]) {
