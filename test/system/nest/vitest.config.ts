@@ -2,7 +2,7 @@ import { COMPILED_LIBRARY, configOf } from '../../vitest.config.js';
 
 /** Together, these use every file of lib/nest/internals. */
 const TESTS = [
-  'test/unit/cache/{cache.decorators,options-dependencies}.test.ts',
+  'test/unit/cache/{cache.decorators,options-dependencies,own-values}.test.ts',
   'test/slow/cache/handlers.test.ts',
   'test/unit/nest/module/{gwyh.module,hook-order,missed-hooks,shutdown,startup}.test.ts',
   'test/unit/nest/options/standalone.test.ts',
