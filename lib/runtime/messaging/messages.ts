@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { allocateKept } from '../base/kept-bytes.js';
 import { PREAMBLE_KIND } from '../../engine/index.js';
 import { fitsBytes, GwyhArgumentError, GwyhOptionsError } from '../../shared/index.js';
 
@@ -103,7 +104,7 @@ function isName(value: unknown): boolean {
 }
 
 export function encodeRequest({ prefix }: HandlerName, payload: Uint8Array): Uint8Array {
-  const body = Buffer.allocUnsafe(prefix.length + payload.length);
+  const body = allocateKept(prefix.length + payload.length);
   body.set(prefix);
   body.set(payload, prefix.length);
   return body;

@@ -1,5 +1,6 @@
 // The formats of docs/internals/protocol/preambles.md.
 import { NODE_ID_BYTES, type NodeId, readUint, writeUint } from '../../engine/index.js';
+import { allocateKept } from '../base/kept-bytes.js';
 
 const NUMBER_BYTES = 6;
 const AGE_BYTES = 4;
@@ -48,7 +49,7 @@ export function addTrailer(payload: Uint8Array, previous: Stamp): Uint8Array {
   const ageMs = roundAge(previous.ageMs);
   const ageBytes = countDigits(ageMs, 256);
   const digits = Math.max(1, countDigits(previous.number, BASE));
-  const bytes = Buffer.allocUnsafe(payload.length + digits + ageBytes + 1);
+  const bytes = allocateKept(payload.length + digits + ageBytes + 1);
   bytes.set(payload);
   let rest = previous.number;
   for (let i = digits - 1; i >= 0; i--) {

@@ -1,4 +1,5 @@
 import { FRAGMENT_BYTES, writeUint } from '../../../engine/index.js';
+import { allocateKept, copyKept } from '../../base/kept-bytes.js';
 import { NO_BYTES } from '../../messaging/messages.js';
 import { type Batch, LENGTH_BYTES } from './batch.js';
 import type { EventLog } from './event-log.js';
@@ -76,7 +77,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     const page = payload.length > MAX_SHARED_BYTES && entry === undefined ? this.log.pages.take(size) : undefined;
     if (pattern !== undefined) this.log.groupSequence++;
     const batch = this.create(audience, topic, sequence, pattern, page, entry);
-    batch.payloads = page?.subarray(0, size) ?? Buffer.allocUnsafe(size);
+    batch.payloads = page?.subarray(0, size) ?? allocateKept(size);
     batch.count = 1;
     writeEvent(batch.payloads, 0, payload);
     this.pass(batch, audience);
@@ -91,7 +92,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     batch.payloads = this.page.subarray(0, length);
     if (2 * length < MAX_BYTES) {
       // A short batch is copied, so that the page can be used again.
-      batch.payloads = Buffer.from(batch.payloads);
+      batch.payloads = copyKept(batch.payloads);
       batch.page = undefined;
     } else this.page = this.log.pages.take(MAX_BYTES);
     this.pass(batch, this.audience!);

@@ -1,3 +1,5 @@
+import { allocateKept } from '../../base/kept-bytes.js';
+
 const MAX_FREE_BYTES = 2_097_152;
 
 /** Reuses the memory of batches. Allocating outside the heap makes the application run full garbage collections. */
@@ -11,7 +13,7 @@ export class PagePool {
     const size = step * Math.ceil(bytes / step);
     const page = this.free.get(size)?.pop();
     if (page !== undefined) this.bytes -= size;
-    return page ?? Buffer.allocUnsafe(size);
+    return page ?? allocateKept(size);
   }
 
   give(page: Uint8Array): void {

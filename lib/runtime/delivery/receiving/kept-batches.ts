@@ -1,4 +1,5 @@
 import { Fifo } from '../../../engine/index.js';
+import { copyKept } from '../../base/kept-bytes.js';
 import type { LaneInterest } from '../../routing/directory/interest.js';
 import { type Position, Positions, type Topic } from '../log/topic.js';
 import type { EventsMessage } from '../messages/direct-messages.js';
@@ -46,7 +47,7 @@ export class KeptBatches {
     const { byteLength } = payloads.buffer;
     if (byteLength <= SMALL_BUFFER_BYTES) batch.bytes = Math.max(batch.bytes, byteLength / 4);
     const isCopied = byteLength > 4 * batch.bytes;
-    batches.push(isCopied ? { ...batch, message: { ...batch.message, payloads: Buffer.from(payloads) } } : batch);
+    batches.push(isCopied ? { ...batch, message: { ...batch.message, payloads: copyKept(payloads) } } : batch);
     this.bytes += batch.bytes;
     while (this.bytes > MAX_BYTES) this.bytes -= batches.shift()!.bytes;
   }
