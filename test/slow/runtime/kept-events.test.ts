@@ -15,7 +15,7 @@ const PROGRAM = `
   await sender.start();
   const worker = new GwyhNode({ network, peers: [sender.address.address + ':' + sender.address.port], logger });
   const server = new GwyhServer(worker, { logger });
-  const { queue } = JSON.parse(process.argv[1]);
+  const { queue, hasIds } = JSON.parse(process.argv[1]);
   let handled = 0;
   // Behind a job that never ends, the others stay with their sender.
   const outcome = queue === undefined ? Promise.resolve() : new Promise(() => {});
@@ -23,7 +23,7 @@ const PROGRAM = `
     handled++;
     return outcome;
   }
-  server.addHandler('order', handle, true, { queue, concurrency: 1 });
+  server.addHandler('order.*', handle, true, { queue, concurrency: 1 });
   await new Promise(resolve => server.listen(resolve));
   const client = new GwyhClientProxy(sender, { logger });
   await network.run(6_000);
@@ -37,7 +37,7 @@ const PROGRAM = `
   for (let id = 0; id < 500; id++) {
     // As an HTTP reply does.
     Buffer.from('x'.repeat(20_000));
-    client.emit('order', { id });
+    client.emit('order.' + (hasIds ? id : 'paid'), { id });
     await network.run(5);
   }
   console.log(JSON.stringify({ handled, bytesPerEvent: ((await bufferBytes()) - before) / 500 }));
@@ -45,6 +45,7 @@ const PROGRAM = `
 
 it.each([
   ['events', {}],
+  ['events with an id in their pattern', { hasIds: true }],
   ['waiting jobs', { queue: 'workers' }],
 ])("small %s keep none of the application's Buffers in memory", async (_, options) => {
   const args = ['--expose-gc', '--input-type=module', '--eval', PROGRAM, JSON.stringify(options)];

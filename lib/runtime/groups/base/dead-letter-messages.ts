@@ -1,3 +1,4 @@
+import { copyKept } from '../../base/kept-bytes.js';
 import {
   ANSWER_LANE,
   decodeWithHeader,
@@ -21,5 +22,5 @@ export function decodeDeadLetter(body: Uint8Array): Loss | undefined {
   if (message === undefined || origin === undefined || !isReason(reason)) return undefined;
   const { pattern, sequence, group, attempt, payload } = message;
   const outcome = { reason, mayHaveRun: mayHaveRun === true, attempts: attempt - 1, error, member: ranAt };
-  return { pattern, sequence, group, service, origin: origin.id, payload: Buffer.from(payload), ...outcome };
+  return { pattern, sequence, group, service, origin: origin.id, payload: copyKept(payload), ...outcome };
 }
