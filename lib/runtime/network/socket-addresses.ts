@@ -1,4 +1,5 @@
 import type { Endpoint } from '../../engine/index.js';
+import { BytesCache } from '../base/bytes-cache.js';
 import { canonicalAddress } from './host-port.js';
 import { ADDRESS_BYTES, AF_INET, AF_INET6, type Libc } from './libc.js';
 
@@ -12,17 +13,16 @@ const IPV4_ADDRESS_BYTES = 16;
 /** Converts between endpoints and the `sockaddr` of one socket's family. */
 export class SocketAddresses {
   private readonly encoded = new WeakMap<Endpoint, Uint8Array>();
-  /** The last source, because datagrams come in bursts. */
-  private readonly lastBytes: Uint8Array;
-  private last: Endpoint | undefined;
+  private readonly decoded = new BytesCache(bytes => ({
+    address: this.addressOf(bytes),
+    port: bytes.readUInt16BE(PORT_AT),
+  }));
   private readonly text = new Uint8Array(new ArrayBuffer(64));
 
   constructor(
     private readonly libc: Libc,
     private readonly isIpv6: boolean,
-  ) {
-    this.lastBytes = new Uint8Array(isIpv6 ? ADDRESS_BYTES : IPV4_AT + 4);
-  }
+  ) {}
 
   /** Returns undefined unless the address is an IP literal that the socket can reach. */
   encode(endpoint: Endpoint): Uint8Array | undefined {
@@ -42,14 +42,7 @@ export class SocketAddresses {
   }
 
   decode(bytes: Uint8Array): Endpoint {
-    const { lastBytes } = this;
-    let isSame = this.last !== undefined;
-    for (let i = 0; i < lastBytes.length; i++) {
-      isSame &&= lastBytes[i] === bytes[i];
-      lastBytes[i] = bytes[i]!;
-    }
-    if (!isSame) this.last = { address: this.addressOf(bytes), port: (bytes[PORT_AT]! << 8) | bytes[PORT_AT + 1]! };
-    return this.last!;
+    return this.decoded.get(bytes, 0, this.isIpv6 ? ADDRESS_BYTES : IPV4_AT + 4);
   }
 
   private addressOf(bytes: Uint8Array): string {
