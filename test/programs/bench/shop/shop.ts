@@ -1,7 +1,7 @@
 import { UsageError } from '../../../support/processes/program.js';
 import { startPostgres } from '../../../system/orm/postgres.mjs';
 import type { Bench } from '../bench.js';
-import { choicesOption, countOption } from '../list-option.js';
+import { choicesOption, countOption, listOption } from '../list-option.js';
 import { missingBroker } from '../transports/broker.js';
 import { postgresVersion } from './database.js';
 import { Deployment } from './deployment.js';
@@ -27,7 +27,10 @@ export const shop: Bench<ShopResult> = {
     const defaults = isQuick ? QUICK : SHOP_DEFAULTS;
     const runCount = countOption(args, '--runs') ?? defaults.runs;
     const warmUpSeconds = countOption(args, '--warm-up') ?? defaults.warmUpSeconds;
-    const deployments = choicesOption(args, '--only', CONTENDERS).map(contender => new Deployment(contender));
+    const deployments = choicesOption(args, '--only', CONTENDERS)
+      // Nobody would run `idle`, so it stays out of the published table.
+      .filter(contender => contender !== 'idle' || listOption(args, '--only') !== undefined)
+      .map(contender => new Deployment(contender));
     if (missingBroker('redis') !== undefined) {
       throw new UsageError('The shop benchmark needs redis-server (Debian: apt-get install redis-server).');
     }
