@@ -18,6 +18,19 @@ function freeAt(host, now) {
   return Math.max(now, (slot - phase) * SLOT_MS);
 }
 
+async function startThrottledFleet(options = {}) {
+  let cpu;
+  function optionsOf(host, network) {
+    cpu ??= new ThrottledCpu(network, new SeededRandom(1));
+    return { network: new EventLoop(network, cpu, host).network };
+  }
+  const fleet = await startFleet({ ...options, optionsOf });
+  function endThrottling() {
+    cpu.requestTurn = (_host, turn) => fleet.network.schedule(fleet.network.now(), turn);
+  }
+  return Object.assign(fleet, { endThrottling });
+}
+
 it('under 0.2 % of the reads just after a write are stale among 24 half-busy replicas', async () => {
   const random = new SeededRandom(1);
   const paths = { arrival: (_from, _to, _bytes, now) => now + 0.3, received: (host, _bytes, now) => freeAt(host, now) };
@@ -61,12 +74,14 @@ it.each([0.5, 0.25])('24 replicas keep fanning out with %f ms of CPU in 100, and
 });
 
 it('hosts that always stall do not take a wide network for a near one', async () => {
-  let cpu;
-  function optionsOf(host, network) {
-    cpu ??= new ThrottledCpu(network, new SeededRandom(1));
-    return { network: new EventLoop(network, cpu, host).network };
-  }
-  const fleet = await startFleet({ size: 18, conditions: () => ({ latencyMs: 10 }), optionsOf });
+  const fleet = await startThrottledFleet({ size: 18, conditions: () => ({ latencyMs: 10 }) });
   await fleet.run(15, 4);
   expect(fleet.floodReasons()).toEqual(['distance']);
+});
+
+it('replicas that have met while they stalled soon find out that they are near', async () => {
+  const fleet = await startThrottledFleet();
+  fleet.endThrottling();
+  await fleet.run(8);
+  expect(fleet.floodReasons()).toEqual([]);
 });

@@ -1,3 +1,4 @@
+import { NEAR_MS, NEARNESS_WINDOW_MS } from '../../congestion/round-trip.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { usesBridges } from '../../context/engine-options.js';
 import { Priority } from '../../peers/outbox.js';
@@ -17,6 +18,9 @@ export const FLOOD_REASONS = ['size', 'bridges', 'version', 'loss', 'distance', 
 /** Between distant nodes a relay may be quicker, so this share of the links must be near. */
 const NEAR_RATIO = 3 / 4;
 
+/** A link that may be near is measured at this interval, ms. Its regular heartbeats would take a minute to prove it. */
+const SAMPLE_MS = 2_000;
+
 /** Origins may not know a newcomer yet, so it asks for relayed copies for this long, ms. */
 const JOINING_MS = 5_000;
 
@@ -33,6 +37,8 @@ export class FanOut {
   /** Whether this node fans its segments out, and needs no relayed copies of those that others fan out. */
   isActive = false;
   readonly loss: LossWatch;
+  /** Whether this node has sent a segment that it could fan out. */
+  private isOrigin = false;
   private joiningUntil = Infinity;
   /** When the budget will have paid for the copies of all own segments. */
   private paidAt = -Infinity;
@@ -48,7 +54,7 @@ export class FanOut {
 
   /** Whether this node opens and renews a session with every member. */
   wantsSessions(now: number): boolean {
-    return this.isActive && this.mesh.isWorthKeeping(now);
+    return this.isActive && this.isOrigin && now < this.mesh.busyUntil;
   }
 
   /** Call after each answered heartbeat. Returns true if the node has begun to need relayed copies of events that flow now. */
@@ -57,16 +63,25 @@ export class FanOut {
     if (this.peers.broadcastLinks.length > 0) this.joiningUntil = Math.min(this.joiningUntil, now + JOINING_MS);
     this.loss.review(now);
     this.mesh.review(now);
-    this.isActive = this.mesh.size >= MIN_MEMBERS && this.findObstacle(now) === undefined;
+    this.isActive = this.findObstacle(now) === undefined;
     if (this.wantsSessions(now)) this.mesh.openSessions(now);
     return wasActive && !this.isActive && this.latest.areRecent(now);
+  }
+
+  /** Whether to measure a new link again soon, because its slow round trips vary, or include waits for the CPU. */
+  needsSample({ roundTrip, connectedAt }: Peer, now: number): boolean {
+    const isDue = now - connectedAt < NEARNESS_WINDOW_MS && now - roundTrip.lastAt >= SAMPLE_MS;
+    const mayBeNear = Math.min(roundTrip.lastNetMs, roundTrip.minimumMs - 8 * roundTrip.deviationMs) < NEAR_MS;
+    return (
+      isDue && mayBeNear && !roundTrip.isNear && now < this.mesh.busyUntil && this.findObstacle(now) === 'distance'
+    );
   }
 
   /** Call for each own frame. Returns false if it must be gossiped instead. */
   send(frame: Uint8Array, { count, span, zones }: Segment, stream: OriginStream, now: number): boolean {
     // A notice is the last resort where paths are cut.
     if (count > FLOOD_SEGMENTS || restrictionOf(zones) !== undefined || zones?.[0] === NOTICE_ZONE) return false;
-    this.mesh.isOrigin = true;
+    this.isOrigin = true;
     const recipients = this.isActive && this.charge(frame.length, now) ? this.mesh.recipients(now) : undefined;
     if (recipients === undefined) return false;
     const copy = this.latest.copyOf(frame);
@@ -98,14 +113,14 @@ export class FanOut {
   }
 
   metrics(now: number): Record<string, number> {
-    let current = this.mesh.size < MIN_MEMBERS ? undefined : this.findObstacle(now);
-    if (this.isActive && this.mesh.isOrigin && this.mesh.recipients(now) === undefined)
-      current ??= this.mesh.isWorthKeeping(now) ? 'connecting' : 'quiet';
+    let current = this.findObstacle(now);
+    if (this.isOrigin && !this.mesh.recipients(now)) current ??= now < this.mesh.busyUntil ? 'connecting' : 'quiet';
     return Object.fromEntries(FLOOD_REASONS.map(reason => [`flooding.${reason}`, Number(reason === current)]));
   }
 
-  private findObstacle(now: number): (typeof FLOOD_REASONS)[number] | undefined {
+  private findObstacle(now: number): (typeof FLOOD_REASONS)[number] | 'small' | undefined {
     const { hasOtherZones, broadcastLinks: links } = this.peers;
+    if (this.mesh.size < MIN_MEMBERS) return 'small';
     if (this.mesh.size > MAX_MEMBERS) return 'size';
     if (hasOtherZones && usesBridges(this.context.options.strategy)) return 'bridges';
     if (this.mesh.hasOutdatedMember) return 'version';

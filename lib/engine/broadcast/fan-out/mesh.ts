@@ -28,13 +28,12 @@ const BURST_MS = 100;
 export class Mesh {
   /** The members, including this node. */
   size = 1;
-  /** Whether this node has sent a segment that it could fan out. */
-  isOrigin = false;
+  /** Until when the cluster gossips enough events to repay the sessions. */
+  busyUntil = -Infinity;
   /** New frames of one-segment messages since the last review, of any origin. */
   newEvents = 0;
   private recentEvents = 0;
   private reviewedAt = -Infinity;
-  private busyUntil = -Infinity;
   /** A member of release 0.16.0. It drops idle sessions, so it is remembered beyond its own. */
   private outdated: NodeId | undefined;
 
@@ -52,10 +51,6 @@ export class Mesh {
 
   get hasOutdatedMember(): boolean {
     return this.outdated !== undefined && this.membership.table.isLive(this.outdated);
-  }
-
-  isWorthKeeping(now: number): boolean {
-    return this.isOrigin && now < this.busyUntil;
   }
 
   review(now: number): void {
