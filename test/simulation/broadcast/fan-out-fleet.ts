@@ -11,10 +11,16 @@ export const FLOODED = 4;
  * Replicas that all emit and listen. A test can replace `conditions` at any time.
  * @param optionsOf gives the node options of the replica with that number.
  */
-export async function startFleet({ size = 24, seed = 1, conditions = () => NEAR, optionsOf = _index => ({}) } = {}) {
+export async function startFleet({
+  size = 24,
+  seed = 1,
+  conditions = () => NEAR,
+  paths = undefined,
+  optionsOf = _index => ({}),
+} = {}) {
   const random = new SeededRandom(seed);
   const fleet = Object.assign(
-    createDeployment(seed, (from, to) => fleet.conditions(from, to)),
+    createDeployment(seed, (from, to) => fleet.conditions(from, to), {}, paths),
     { conditions, run, startReplica, floodReasons, faults, delaysOf },
   );
   const { network } = fleet;

@@ -63,6 +63,18 @@ describe('near replicas on a clean network', () => {
     expect(await fleet.faults()).toEqual([]);
   });
 
+  it('do not take the probes that exceed their MTU for loss', async () => {
+    const paths = {
+      arrival: (_from, _to, bytes, now) => (bytes > 1_472 ? Infinity : now + 0.3),
+      received: (_host, _bytes, now) => now,
+    };
+    const fleet = await startWarmFleet({ size: 18, paths, optionsOf: () => ({ maxDatagramBytes: 8_952 }) });
+    for (const origin of fleet.running.slice(0, 4)) emitEvents(fleet, origin, 1, 3_000);
+    await fleet.run(3);
+    expect(fleet.running[0].node.metrics().sizeProbesLost).toBeGreaterThan(0);
+    expect(fleet.floodReasons()).toEqual([]);
+  });
+
   it('fan out from 18 replicas on, and lose nothing while the cluster crosses that size', async () => {
     const fleet = await startWarmFleet({ size: 17 });
     expect((await fleet.run(3)).datagrams).toBeGreaterThan(2);
@@ -74,6 +86,22 @@ describe('near replicas on a clean network', () => {
     await fleet.run(2);
     expect((await fleet.run(3)).datagrams).toBeGreaterThan(2);
     expect(await fleet.faults()).toEqual([]);
+  });
+
+  it('are not delayed by one that keeps freezing, which loses nothing either', async () => {
+    const fleet = await startWarmFleet({ size: 18 });
+    const [slow, ...healthy] = fleet.running;
+    const events = [];
+    for (let i = 0; i < 10; i++) {
+      slow.freeze(900);
+      events.push(...(await fleet.run(1, 30, healthy)).events);
+    }
+    expect(await fleet.faults()).toEqual([]);
+    const delays = healthy.flatMap(({ handledAt }) =>
+      events.filter(({ number }) => handledAt.has(number)).map(each => handledAt.get(each.number) - each.emittedAt),
+    );
+    expect(Math.max(...delays)).toBeLessThan(1);
+    expect(fleet.floodReasons()).toEqual([]);
   });
 
   it('keep events quick in a rolling deploy, and fan out again after it', async () => {

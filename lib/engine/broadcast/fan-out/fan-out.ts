@@ -36,7 +36,6 @@ const HEADER_BYTES = 100;
 export class FanOut {
   /** Whether this node fans its segments out, and needs no relayed copies of those that others fan out. */
   isActive = false;
-  readonly loss: LossWatch;
   /** Whether this node has sent a segment that it could fan out. */
   private isOrigin = false;
   private joiningUntil = Infinity;
@@ -48,9 +47,8 @@ export class FanOut {
     private readonly peers: PeerTable,
     readonly mesh: Mesh,
     readonly latest: LatestSegments,
-  ) {
-    this.loss = new LossWatch(context);
-  }
+    readonly loss = new LossWatch(context),
+  ) {}
 
   /** Whether this node opens and renews a session with every member. */
   wantsSessions(now: number): boolean {
