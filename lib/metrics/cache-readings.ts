@@ -23,7 +23,7 @@ export function readCaches(node: GwyhNode, passed: unknown, allPassed: readonly 
   return { cacheStats: [...own, ...others], cacheStatuses: bus?.status() ?? [] };
 }
 
-/** The `stats` of a Keyv store are Keyv's, and no function. */
+/** The `stats` of a Keyv store are no function. */
 function hasStats(cache: unknown): cache is GwyhCache {
   return typeof (cache as Partial<GwyhCache> | undefined)?.stats === 'function';
 }

@@ -1,11 +1,8 @@
 // Keyv's interface does not say why a key is read, so the store looks at the callers of a miss. What it does not
 // recognize counts as the application's own code, whose values are never dropped.
 
-/** From here through Keyv and cache-manager to `wrap()` or `CacheInterceptor`. */
-export const LIBRARY_FRAMES = 9;
-
-/** Reaches some of the application's functions too. */
-export const APPLICATION_FRAMES = 20;
+/** How many frames lead through Keyv and cache-manager to `wrap()` or `CacheInterceptor`, and on into the application. */
+const FRAMES = { libraries: 9, application: 20 };
 
 const CACHE_MODULE_FILE = /@nestjs[/\\+]cache-manager/;
 const CACHE_MANAGER_FILE = /node_modules[/\\]cache-manager[/\\]/;
@@ -16,12 +13,12 @@ const LIBRARY_FILE = /^node:|node_modules/;
 /** Who has missed a key. A `set()` by the first two stores a value that they can load again. */
 export type Reader = 'wrap' | 'interceptor' | 'application';
 
-export function captureCallers(limit: number): NodeJS.CallSite[] {
+export function captureCallers(reach: keyof typeof FRAMES): NodeJS.CallSite[] {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const holder: { stack?: NodeJS.CallSite[] } = {};
   // Unlike `util.getCallSites()`, this includes the functions that await the present one. Nothing is formatted.
   Reflect.set(Error, 'prepareStackTrace', (_error: Error, sites: NodeJS.CallSite[]) => sites);
-  Reflect.set(Error, 'stackTraceLimit', limit);
+  Reflect.set(Error, 'stackTraceLimit', FRAMES[reach]);
   Error.captureStackTrace(holder, captureCallers);
   const sites = holder.stack;
   Reflect.set(Error, 'prepareStackTrace', prepareStackTrace);
@@ -31,7 +28,7 @@ export function captureCallers(limit: number): NodeJS.CallSite[] {
 
 /** @param isRaw whether the store itself was asked for a value with its expiry, as only `wrap()` and `ttl()` do. */
 export function findReader(callers: readonly NodeJS.CallSite[], isRaw: boolean): Reader {
-  const sites = callers.slice(0, LIBRARY_FRAMES);
+  const sites = callers.slice(0, FRAMES.libraries);
   const names = sites.map(site => site.getFunctionName());
   if (isRaw || sites.some((site, i) => names[i] === 'getRaw' && site.getTypeName() === 'Keyv'))
     return names.includes('ttl') ? 'application' : 'wrap';
@@ -42,11 +39,16 @@ export function findReader(callers: readonly NodeJS.CallSite[], isRaw: boolean):
   return isInterceptor ? 'interceptor' : 'application';
 }
 
-/** Names those of the callers that could have the reader's `set()`, without holding on to them. */
-export function nameFunctions(callers: readonly NodeJS.CallSite[], reader: Reader): string[] {
-  const belongs = (file: string): boolean =>
-    reader === 'wrap' ? CACHE_MANAGER_FILE.test(file) : !LIBRARY_FILE.test(file);
-  return callers
-    .filter(site => belongs(site.getFileName() ?? 'node:'))
-    .map(site => `${site.getFileName()} ${site.getFunctionName()} ${site.getEnclosingLineNumber?.()}`);
+/** The functions that await a read, and could have its `set()`. Names do not keep their closures alive. */
+export function nameAwaiters(callers: readonly NodeJS.CallSite[], reader: Reader): string[] {
+  const names = callers.filter(site => site.isAsync()).map(nameOf);
+  return names.filter(name => (reader === 'wrap' ? CACHE_MANAGER_FILE.test(name) : !LIBRARY_FILE.test(name)));
+}
+
+export function nameCallers(): string[] {
+  return captureCallers('application').map(nameOf);
+}
+
+function nameOf(site: NodeJS.CallSite): string {
+  return `${site.getFileName() ?? 'node:'} ${site.getFunctionName()} ${site.getEnclosingLineNumber?.()}`;
 }

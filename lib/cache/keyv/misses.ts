@@ -2,14 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { LRUCache } from 'lru-cache';
 import type { HandlerEnclosure } from '../../shared/index.js';
 import { type Moment, momentOf } from '../base/moment.js';
-import {
-  APPLICATION_FRAMES,
-  captureCallers,
-  findReader,
-  LIBRARY_FRAMES,
-  nameFunctions,
-  type Reader,
-} from './callers.js';
+import { captureCallers, findReader, nameAwaiters, nameCallers, type Reader } from './callers.js';
 import type { RowTable } from './row-table.js';
 
 /** Bounds the open misses of one flow, and those that the store keeps by key. */
@@ -70,7 +63,7 @@ export class Misses {
   open(id: string, isRaw: boolean): Miss {
     const flow = flows.getStore();
     const isInHandler = flow instanceof Map;
-    const callers = captureCallers(isInHandler ? LIBRARY_FRAMES : APPLICATION_FRAMES);
+    const callers = captureCallers(isInHandler ? 'libraries' : 'application');
     let previous = isInHandler ? flow.get(id) : flow;
     while (previous?.isOpen === false) previous = previous.previous;
     if (previous?.depth === MAX_MISSES) previous = undefined;
@@ -82,12 +75,7 @@ export class Misses {
       ...this.now(),
       previous,
       depth: (previous?.depth ?? 0) + 1,
-      awaitedBy: isInHandler
-        ? []
-        : nameFunctions(
-            callers.filter(site => site.isAsync()),
-            reader,
-          ),
+      awaitedBy: isInHandler ? [] : nameAwaiters(callers, reader),
       isOpen: true,
     };
     if (!isInHandler) flows.enterWith(miss);
@@ -154,11 +142,8 @@ function openMissesOfFlow(id: string | undefined): Miss[] {
 
 /** The strays that may be the caller's: those of pages, and those that one of the calling functions has awaited. */
 function selectCallersOwn(strays: readonly Miss[]): Miss[] {
-  const callers = strays.length === 0 || flows.getStore() instanceof Map ? [] : captureCallers(APPLICATION_FRAMES);
-  const names = [...nameFunctions(callers, 'wrap'), ...nameFunctions(callers, 'application')];
-  return strays.filter(
-    ({ reader, awaitedBy }) => reader === 'interceptor' || awaitedBy.some(name => names.includes(name)),
-  );
+  const names = strays.length === 0 || flows.getStore() instanceof Map ? [] : nameCallers();
+  return strays.filter(miss => miss.reader === 'interceptor' || miss.awaitedBy.some(name => names.includes(name)));
 }
 
 function closeUnlessLoading(misses: readonly Miss[]): void {

@@ -1,54 +1,27 @@
 /** The form in which rows travel. See docs/internals/protocol/store.md. */
+import type { GwyhNode } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
 import { nextSequence } from '../base/moment.js';
 import { decodePacket, encodePacket } from '../base/packet.js';
-import type { Row, RowKind } from './row.js';
+import type { Row, StoredValue } from './row.js';
 
 /** Takes a few milliseconds to write or read. */
 const PAGE_BYTES = 65_536;
 
 /** The most that a row's fields take beside its key and value. */
-const FIELD_BYTES = 512;
+const FIELD_BYTES = 600;
 
-/** Its times are in ms from the page's `sentAt`, so the replicas' clocks need not agree. */
-type SentRow = readonly [
-  id: string,
-  tag: string,
-  kind: RowKind,
-  stamp: number,
-  turn: number,
-  writer: MemberId,
-  ageMs: number,
-  ttlMs: number,
-  details: {
-    readonly key?: string | undefined;
-    readonly digest?: string | undefined;
-    readonly holder?: MemberId | undefined;
-    readonly recheckMs: number;
-    /** Absent if the value is left out. */
-    readonly bytes?: number | undefined;
-    readonly fingerprint?: string | undefined;
-    readonly isText?: boolean | undefined;
-  },
-];
+type SharedFields = Pick<Row, 'id' | 'key' | 'tags' | 'kind' | 'stamp' | 'turn' | 'writer' | 'digest' | 'holder'>;
 
-interface Page {
-  /** On the sender's monotonic clock. */
-  readonly sentAt: number;
-  readonly rows: readonly SentRow[];
-}
-
-export interface PageOptions {
-  readonly clock: { now(): number };
-  readonly maxMessageBytes: number;
-}
+/** Its times are in ms from the page's `sentAt`, so the replicas' clocks need not agree. The bodies follow the rows. */
+type SentRow = [fields: SharedFields, ageMs: number, ttlMs: number, recheckMs: number, value: StoredValue | null];
 
 /** Takes rows until a page is full. A row without a body goes without its value. */
 export class PageWriter {
   readonly rows: Row[] = [];
   private bytes = 0;
 
-  constructor(private readonly node: PageOptions) {}
+  constructor(private readonly node: GwyhNode) {}
 
   /** Returns false if the row belongs on the next page. */
   add(row: Row): boolean {
@@ -61,20 +34,10 @@ export class PageWriter {
 
   encode(): Uint8Array {
     const sentAt = this.node.clock.now();
-    const now = Date.now();
-    const rows = this.rows.map(({ id, tags, kind, stamp, turn, writer, since, expiresAt, ...row }): SentRow => {
-      const { body, fingerprint, isText } = row.value ?? {};
-      const recheckMs = (row.recheckAt ?? Infinity) - sentAt;
-      const details = {
-        recheckMs,
-        key: row.key,
-        digest: row.digest,
-        holder: row.holder,
-        bytes: body?.length,
-        fingerprint,
-        isText,
-      };
-      return [id, tags[0], kind, stamp, turn, writer, Math.ceil(sentAt - since.at), expiresAt - now, details];
+    const rows = this.rows.map(({ id, key, tags, kind, stamp, turn, writer, digest, holder, ...row }): SentRow => {
+      const fields = { id, key, tags, kind, stamp, turn, writer, digest, holder };
+      const value = row.value ? { ...row.value, body: undefined as never } : null;
+      return [fields, sentAt - row.since.at, row.expiresAt - Date.now(), (row.recheckAt ?? Infinity) - sentAt, value];
     });
     return encodePacket({ sentAt, rows }, Buffer.concat(this.rows.flatMap(({ value }) => value?.body ?? [])));
   }
@@ -85,24 +48,16 @@ export function maxRowBytes({ id, key, tags, value }: Pick<Row, 'id' | 'key' | '
 }
 
 /** @param toOwnClock converts a time of the sender to this node's clock. */
-export function decodePage(
-  payload: Uint8Array,
-  from: MemberId,
-  now: number,
-  toOwnClock: (sentAt: number) => number,
-): Row[] {
-  const { message, body } = decodePacket<Page>(payload);
+export function decodePage(page: Uint8Array, from: MemberId, now: number, toOwnClock: (at: number) => number): Row[] {
+  const { message, body } = decodePacket<{ sentAt: number; rows: SentRow[] }>(page);
   const sentAt = toOwnClock(message.sentAt);
-  const sentAtWallClock = Date.now() - (now - sentAt);
-  let offset = 0;
-  return message.rows.map(([id, tag, kind, stamp, turn, writer, ageMs, ttlMs, details]) => {
-    const { key, digest, holder = from, recheckMs, bytes, fingerprint, isText } = details;
-    const start = offset;
-    offset += bytes ?? 0;
-    const value = bytes === undefined ? undefined : { body: body.slice(start, offset), bytes, fingerprint, isText };
+  let end = 0;
+  return message.rows.map(([fields, ageMs, ttlMs, recheckMs, sent]) => {
+    end += sent?.bytes ?? 0;
+    const value = sent ? { ...sent, body: body.slice(end - sent.bytes, end) } : undefined;
     const since = { at: sentAt - ageMs, sequence: nextSequence() };
-    const expiresAt = Math.round(sentAtWallClock + ttlMs);
-    const row = { id, key, tags: [tag] as const, kind, stamp, turn, writer, digest, since, expiresAt };
-    return { ...row, value, recheckAt: sentAt + recheckMs, holder: value === undefined ? holder : undefined };
+    const expiresAt = Math.round(Date.now() + ttlMs - (now - sentAt));
+    const holder = value ? undefined : (fields.holder ?? from);
+    return { ...fields, value, holder, since, expiresAt, recheckAt: sentAt + recheckMs };
   });
 }

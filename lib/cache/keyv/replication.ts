@@ -41,11 +41,8 @@ export class Replication {
     private readonly logger: Log,
   ) {
     this.internals = cacheInternalsOf(node);
-    this.replicas = new ReplicaSet(
-      node,
-      rows,
-      member => (this.sync.meetings.get(member) ?? this.sync.ask(member, {})).done,
-    );
+    const catchUpWith = (id: MemberId): Promise<unknown> => (this.sync.meetings.get(id) ?? this.sync.ask(id, {})).done;
+    this.replicas = new ReplicaSet(node, rows, catchUpWith);
     this.sync = new Sync(node, rows, this.replicas);
     node.on('up', ({ id }) => {
       this.begin();
@@ -56,7 +53,7 @@ export class Replication {
       this.forget(id);
     });
     this.internals.onLeave(id => this.forget(id));
-    this.internals.onEnd(() => this.cancelTick?.());
+    node.on('unready', () => node.isClosed && this.cancelTick?.());
     this.internals.whenStoreCopied = () => this.whenCurrent();
     if (node.isRunning) this.begin();
   }

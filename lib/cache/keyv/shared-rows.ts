@@ -14,7 +14,7 @@ import { REQUEST_TIMEOUT_MS, type Rows } from './replica-set.js';
 import { Replication } from './replication.js';
 import { RowTable } from './row-table.js';
 import { asTombstone, compareVersions, isLive, type Row, type Version } from './row.js';
-import { StoredValues } from './stored-values.js';
+import { digestOfValue, StoredValues } from './stored-values.js';
 
 /** How long a replica remembers that a value is on its way, if it never comes, ms. */
 const ANNOUNCED_MS = 12 * REQUEST_TIMEOUT_MS;
@@ -139,7 +139,7 @@ export class SharedRows implements Subscriber, Rows {
 
   inspect(id: string): EntryFacts | undefined {
     const row = this.find(id, 'peek');
-    return row && { since: row.since, expiresInMs: row.expiresAt - Date.now(), tags: [], keysRead: [] };
+    return row?.value && { since: row.since, expiresInMs: row.expiresAt - Date.now(), tags: [], keysRead: [] };
   }
 
   countWithTag(tag: string): number {
@@ -188,7 +188,7 @@ export class SharedRows implements Subscriber, Rows {
   /** Release 0.16.0 does not name its service, so its `set()` may be that of a replica, and evicts state too. */
   private applyToKey({ id, digest, source }: Invalidation): void {
     const row = this.table.peek(id);
-    if (digest !== undefined && digest === row?.digest && isLive(row)) return;
+    if (digest !== undefined && row !== undefined && isLive(row) && digest === this.digestOf(row)) return;
     this.changes.record(id, digest === undefined ? 'deletion' : 'update', 'service', row?.digest);
     if (row === undefined || !isLive(row)) return;
     if (row.kind === 'loaded') {
@@ -198,6 +198,11 @@ export class SharedRows implements Subscriber, Rows {
       const { stamp, turn, writer } = row;
       void this.write(this.tombstone(id, row.tags[0], { stamp, turn: turn + 0.5, writer }));
     }
+  }
+
+  /** A load has none unless it needed one. */
+  private digestOf({ digest, value }: Row): string | undefined {
+    return digest ?? (value && digestOfValue(this.values.decode(value), value));
   }
 
   private dropLoaded(before = Infinity): number {

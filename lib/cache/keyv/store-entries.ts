@@ -5,14 +5,17 @@ import { idOf, type Invalidation, namespaceTag, pathOf } from '../base/invalidat
 import { momentOf } from '../base/moment.js';
 import { findKeyFlaw, NameCheck } from '../base/name-check.js';
 import { collectKeys } from '../bus/key-listing.js';
+import type { UnstoredReason } from '../bus/uncached-log.js';
 import type { Fill, Miss } from './misses.js';
 import { maxRowBytes } from './pages.js';
 import { sizeOf } from './row-table.js';
-import type { Row, StoredValue, Version } from './row.js';
+import type { Row, RowKind, StoredValue, Version } from './row.js';
 import { SharedRows } from './shared-rows.js';
 import { digestOfValue, type Encoding } from './stored-values.js';
 
 const DEFAULT_SHARED_STORE_LAG_MS = 1_000;
+
+type RowName = Pick<Row, 'id' | 'key' | 'tags'>;
 
 export interface Entry {
   readonly value: unknown;
@@ -34,9 +37,9 @@ export class StoreEntries {
   hasSecondStore: boolean | undefined;
   readonly shared: SharedRows;
   private readonly names: NameCheck;
-  private namespace = '';
-  private path = pathOf('', '');
-  private tag = namespaceTag(this.path);
+  private namespace: string | undefined;
+  private path = '';
+  private tag = '';
 
   constructor(
     private readonly node: GwyhNode,
@@ -47,11 +50,10 @@ export class StoreEntries {
   }
 
   useNamespace(namespace: string): void {
-    if (namespace !== this.namespace) {
-      this.namespace = namespace;
-      this.path = pathOf('', namespace);
-      this.tag = namespaceTag(this.path);
-    }
+    if (namespace === this.namespace) return;
+    this.namespace = namespace;
+    this.path = pathOf('', namespace);
+    this.tag = namespaceTag(this.path);
     this.shared.paths.add(this.path);
   }
 
@@ -143,12 +145,9 @@ export class StoreEntries {
   async *iterator(): AsyncGenerator<[fullKey: string, entry: Entry | undefined], void> {
     const { shared, path, tag } = this;
     await shared.replication.whenCurrent();
-    const others = this.node.members().filter(({ id }) => !shared.replication.replicas.peers.has(id));
-    const theirs = await collectKeys(
-      this.node,
-      tag,
-      others.map(({ id }) => id),
-    );
+    const members = this.node.members().map(({ id }) => id);
+    const others = members.filter(id => !shared.replication.replicas.peers.has(id));
+    const theirs = await collectKeys(this.node, tag, others);
     for (const key of new Set([...shared.keysWithTag(tag), ...theirs])) yield [key, await this.read(idOf(path, key))];
   }
 
@@ -196,20 +195,14 @@ export class StoreEntries {
   }
 
   /** Undefined if the value is not to be stored. Warns of all that would make another replica miss it. */
-  private encode(
-    key: Key,
-    name: Pick<Row, 'id' | 'key' | 'tags'>,
-    entry: Entry,
-    kind: Row['kind'],
-  ): StoredValue | undefined {
+  private encode(key: Key, name: RowName, entry: Entry, kind: RowKind): StoredValue | undefined {
     const { values, client, table } = this.shared;
     const named = { id: name.id, key: key.own };
-    const refuse = (
-      ...[reason, cause]: [reason: 'key' | 'uncopyable' | 'size' | 'bypass', cause?: string]
-    ): undefined => void client.uncached.recordUnstored(reason, named, cause);
+    const refuse = (why: UnstoredReason, cause?: string): undefined =>
+      void client.uncached.recordUnstored(why, named, cause);
     if (entry.value === undefined || entry.expiresAt <= Date.now()) return undefined;
     if (kind === 'loaded' && client.isBypassing) return refuse('bypass');
-    const flaw = findKeyFlaw(this.namespace, withoutUrl(key.own));
+    const flaw = findKeyFlaw(this.namespace!, withoutUrl(key.own));
     if (flaw !== undefined) return refuse('key', flaw);
     const encoding = values.encode(key.own, entry.value, this.node.maxMessageBytes - maxRowBytes(name));
     if (typeof encoding === 'string') return refuse('uncopyable', encoding);

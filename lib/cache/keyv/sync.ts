@@ -2,7 +2,7 @@ import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
 import { decodePacket, encodePacket } from '../base/packet.js';
 import { PageWriter } from './pages.js';
-import { endsWithin, pause, RETRY_MS, SILENCE_MS } from './peer.js';
+import { endsWithin, pause, type Peer, RETRY_MS, SILENCE_MS } from './peer.js';
 import { REQUEST_TIMEOUT_MS, type ReplicaSet, type Rows } from './replica-set.js';
 import type { Row } from './row.js';
 
@@ -108,20 +108,20 @@ export class Sync {
   }
 
   /** A new peer has not been sent this replica's changes. Two that have their copies have lived apart. */
-  private admit(member: MemberId, hasCopy: boolean): void {
+  private admit(member: MemberId, hasCopy: boolean): Peer {
     const isNew = !this.replicas.peers.has(member);
     const peer = this.replicas.add(member);
     peer.hasCopy = hasCopy;
     // A new replica copies the older rows. Recent ones may still be on their way to its source.
     const recently = this.node.clock.now() - REQUEST_TIMEOUT_MS;
     if (isNew) peer.fallBehind(hasCopy && this.hasCopy ? -Infinity : recently);
+    return peer;
   }
 
   private async serve(request: IncomingRequest): Promise<void> {
     const { hasCopy, maxAgeMs = 0, writer, withValues } = decodePacket<Question>(request.payload).message;
     const member = request.from.id;
-    this.admit(member, hasCopy);
-    const peer = this.replicas.add(member);
+    const peer = this.admit(member, hasCopy);
     const { behindSince } = peer;
     // Changes are pushed again from here on, so the listing leaves no gap.
     peer.behindSince = Infinity;
@@ -131,13 +131,8 @@ export class Sync {
       row.since.at >= behindSince ||
       (maxAgeMs > 0 && row.since.at >= askedSince && (writer ?? row.writer) === row.writer);
     const peers = this.replicas.responsive.map(({ id }) => id);
-    const greeting: Greeting = {
-      hasCopy: this.hasCopy,
-      time: this.rows.table.clock.last,
-      floor: this.rows.table.floor,
-      peers,
-    };
-    request.write(encodePacket(greeting));
+    const { clock, floor } = this.rows.table;
+    request.write(encodePacket({ hasCopy: this.hasCopy, time: clock.last, floor, peers } satisfies Greeting));
     if (behindSince !== Infinity || maxAgeMs > 0) await this.list(request, isWanted, withValues);
     if (request.isCancelled && behindSince !== Infinity) peer.fallBehind(behindSince);
     request.end();
