@@ -37,6 +37,16 @@ class Shelf extends ExpiringTable<HeldRow> {
     this.onExpired(this.peek(id)!);
   }
 
+  /** By namespace, the oldest first. Copying the ids of a large store would block the event loop. */
+  *list(): Generator<Row> {
+    for (const ids of Array.from(this.ids('tag'), tag => this.byTag.idsOf(tag))) {
+      for (const id of ids.values().take(ids.size)) {
+        const row = this.peek(id);
+        if (row !== undefined) yield row;
+      }
+    }
+  }
+
   count(row: Row, sign: 1 | -1): void {
     if (row.kind !== 'deleted') this.values += sign;
     this.heldBytes += sign * sizeOf(row);
@@ -137,19 +147,15 @@ export class RowTable {
     this.expendable.delete(id);
   }
 
-  /** The rows of now, the oldest first. Each is looked up when its turn comes, so the caller may pause. */
+  /** The caller may pause. A row that changes meanwhile may be left out. */
   *rows(): Generator<Row> {
-    const ids = [...this.expendable.oldestIds(), ...this.state.oldestIds()];
     yield* this.clears.values();
-    for (const id of ids) {
-      const row = this.peek(id);
-      if (row !== undefined) yield row;
-    }
+    yield* this.expendable.list();
+    yield* this.state.list();
   }
 
   loadedRows(): Row[] {
-    const rows = Array.from(this.expendable.oldestIds(), id => this.expendable.peek(id));
-    return rows.filter((row): row is HeldRow => row?.kind === 'loaded');
+    return [...this.expendable.list()].filter(({ kind }) => kind === 'loaded');
   }
 
   liveRows(tag: string): Row[] {

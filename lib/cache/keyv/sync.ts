@@ -7,8 +7,8 @@ import { REQUEST_TIMEOUT_MS, type ReplicaSet, type Rows } from './replica-set.js
 import type { Row } from './row.js';
 
 /** The event loop gets a turn after this many rows or bytes of a listing. */
-const ROWS_PER_TURN = 2_000;
-const BYTES_PER_TURN = 1_048_576;
+const ROWS_PER_TURN = 1_000;
+const BYTES_PER_TURN = 524_288;
 
 /** What a replica asks for, beyond what the other knows it to lack. */
 export interface SyncScope {
