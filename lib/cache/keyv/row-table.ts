@@ -16,6 +16,7 @@ export interface TableHost {
   readonly counters: { invalidated: number };
   /** Whether a replica may be running that does not get this one's changes. */
   isApart(): boolean;
+  onReleased(row: Row): void;
   onEvicted(row: Row): void;
 }
 
@@ -26,11 +27,13 @@ class Shelf extends ExpiringTable<HeldRow> {
   heldBytes = 0;
 
   constructor(
-    node: TableHost['node'],
+    private readonly host: TableHost,
     private readonly onExpired: (row: Row) => void,
-    onDropped: (id: string, row: Row) => void,
   ) {
-    super({ maxEntries: Infinity, maxBytes: Infinity, node, now: () => Date.now(), onDropped });
+    const onDropped = (_id: string, row: Row): void => {
+      host.counters.invalidated += Number(isLive(row));
+    };
+    super({ maxEntries: Infinity, maxBytes: Infinity, node: host.node, now: () => Date.now(), onDropped });
   }
 
   protected override expire(id: string): void {
@@ -50,6 +53,7 @@ class Shelf extends ExpiringTable<HeldRow> {
   count(row: Row, sign: 1 | -1): void {
     if (row.kind !== 'deleted') this.values += sign;
     this.heldBytes += sign * sizeOf(row);
+    if (sign < 0) this.host.onReleased(row);
   }
 
   protected override index(id: string, row: HeldRow): void {
@@ -83,11 +87,8 @@ export class RowTable {
   private readonly clears = new Map<string, Row>();
 
   constructor(private readonly host: TableHost) {
-    const onCleared = (_id: string, row: Row): void => {
-      host.counters.invalidated += Number(isLive(row));
-    };
-    this.state = new Shelf(host.node, row => this.expire(row), onCleared);
-    this.expendable = new Shelf(host.node, row => this.expire(row), onCleared);
+    this.state = new Shelf(host, row => this.expire(row));
+    this.expendable = new Shelf(host, row => this.expire(row));
   }
 
   get size(): number {

@@ -26,7 +26,7 @@ export type RowKind = 'state' | 'loaded' | 'deleted' | 'cleared';
 export interface StoredValue extends Partial<EncodedValue> {
   readonly bytes: number;
   /** Takes the place of `body` in a value that cannot travel. */
-  readonly snapshot?: Snapshot;
+  readonly snapshot?: Pick<Snapshot, 'copy'>;
   /** Whether it is what a Keyv has serialized. */
   readonly isText?: boolean | undefined;
 }

@@ -54,9 +54,10 @@ export class SharedRows implements Subscriber, Rows {
       node,
       counters: this.counters,
       isApart: () => this.replication.isApart,
+      onReleased: ({ value }) => this.values.release(value),
       onEvicted: row => this.noteEviction(row),
     });
-    this.values = new StoredValues(node.maxMessageBytes);
+    this.values = new StoredValues(node.maxMessageBytes, settings.maxBytes);
     this.misses = new Misses(node.clock, this.table, settings.maxLoadMs);
     this.changes = new RecentChanges(node.clock, maxRemembered(settings));
     this.client = new BusClient(node, settings, this);

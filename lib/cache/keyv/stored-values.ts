@@ -1,6 +1,7 @@
 import { serialize } from 'node:v8';
 import { LRUCache } from 'lru-cache';
 import type { Class } from '../base/cache-options.js';
+import { isObject } from '../base/difference.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
 import { digestOf } from '../base/invalidation.js';
 import { typeOf } from '../values/classes.js';
@@ -9,10 +10,12 @@ import { Snapshot } from '../values/snapshot.js';
 import { type EncodedValue, type Refusal, ValueCodec } from '../values/value-codec.js';
 import type { StoredValue } from './row.js';
 
-/** Copying a small value is quicker than decoding it. These limits count the bytes of its encoded form. */
-const MAX_SNAPSHOT_BYTES = 65_536;
-const ALL_SNAPSHOTS_BYTES = 2_097_152;
+/** Copying a snapshot is quicker than decoding. Their encoded forms may add up to this share of `maxBytes`. */
+const SNAPSHOT_SHARE = 1 / 16;
 const MIN_SNAPSHOT_BYTES = 256;
+
+/** Taking a snapshot costs several decodings, so one read in this many replaces another's. */
+const REPLACEMENT_INTERVAL = 32;
 
 /** A minifier gives a shorter name to another class in the next build. */
 const MIN_NAME_LENGTH = 3;
@@ -34,13 +37,23 @@ export interface Encoding {
 export class StoredValues {
   private readonly codec: ValueCodec;
   private readonly listed = new Set<Class>();
-  private readonly snapshots = new LRUCache<StoredValue, Snapshot>({
-    maxSize: ALL_SNAPSHOTS_BYTES,
-    sizeCalculation: (_snapshot, { bytes }) => Math.max(bytes, MIN_SNAPSHOT_BYTES),
-  });
+  private readonly snapshots: LRUCache<StoredValue, Snapshot>;
+  private decodings = 0;
 
-  constructor(private readonly maxMessageBytes: number) {
+  constructor(
+    private readonly maxMessageBytes: number,
+    maxBytes: number,
+  ) {
     this.codec = new ValueCodec([], maxMessageBytes);
+    this.snapshots = new LRUCache({
+      maxSize: Math.ceil(Math.min(maxBytes, Number.MAX_SAFE_INTEGER) * SNAPSHOT_SHARE),
+      sizeCalculation: (_snapshot, { bytes }) => Math.max(bytes, MIN_SNAPSHOT_BYTES),
+    });
+  }
+
+  /** Call when the store no longer holds the value. */
+  release(stored: StoredValue | undefined): void {
+    if (stored !== undefined) this.snapshots.delete(stored);
   }
 
   list(classes: readonly Class[]): void {
@@ -54,7 +67,9 @@ export class StoredValues {
   encode(key: string, value: unknown, maxBodyBytes: number): Encoding | string {
     const plain = this.encodePlain(value);
     if (plain !== undefined && plain.body.length <= maxBodyBytes) return { value: storedForm(plain) };
-    const snapshot = typeof value === 'object' && value !== null ? Snapshot.of(value) : snapshotOfPrimitive(value);
+    if (typeof value === 'string')
+      return { value: { snapshot: { copy: () => value }, bytes: value.length }, obstacle: TOO_LARGE };
+    const snapshot = typeof value === 'object' ? Snapshot.of(value!) : `it is a ${typeof value}`;
     if (typeof snapshot === 'string') return snapshot;
     const types = [...snapshot.prototypes].map(prototype => (prototype === null ? Object : typeOf(prototype)));
     const classes = types.filter(type => !DATA_CLASS.test(type?.name ?? ''));
@@ -73,7 +88,9 @@ export class StoredValues {
     const snapshot = stored.snapshot ?? this.snapshots.get(stored);
     if (snapshot !== undefined) return snapshot.copy();
     const value = this.codec.decode(stored as EncodedValue, undefined);
-    if (typeof value !== 'object' || value === null || stored.bytes > MAX_SNAPSHOT_BYTES) return value;
+    const hasRoom = this.snapshots.calculatedSize + stored.bytes + MIN_SNAPSHOT_BYTES <= this.snapshots.maxSize;
+    this.decodings++;
+    if (!isObject(value) || !(hasRoom || this.decodings % REPLACEMENT_INTERVAL === 0)) return value;
     const taken = Snapshot.of(value);
     if (typeof taken !== 'string') this.snapshots.set(stored, taken);
     return value;
@@ -117,9 +134,4 @@ function refuseInstance(this: Record<string, unknown>, name: string, json: unkno
 /** The serializer's buffer has room to spare. */
 function storedForm({ body, fingerprint }: EncodedValue): StoredValue {
   return { body: new Uint8Array(body), fingerprint, bytes: body.length };
-}
-
-/** For a string that is too large to travel, and for a symbol or function, which is no data. */
-function snapshotOfPrimitive(value: unknown): Snapshot | string {
-  return typeof value === 'string' ? Snapshot.of(value as never) : `it is a ${typeof value}`;
 }
