@@ -337,7 +337,7 @@ describe('partitionTtlMs', () => {
     const readers = all.map(({ node }) => READERS[name](node));
     async function readAfter(ms, key, value) {
       await cluster.pass(ms);
-      return (await Promise.all(readers.map(read => read(key, value)))).join('');
+      return (await cluster.outcome(Promise.all(readers.map(read => read(key, value))))).join('');
     }
     await readAfter(0, 'unread', 1);
     expect([await readAfter(0, 'k', 1), await readAfter(20_000, 'k', 2)]).toEqual(['1111', '1111']);
