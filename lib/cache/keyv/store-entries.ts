@@ -166,7 +166,9 @@ export class StoreEntries {
     if (input !== undefined) {
       await input;
       const later = shared.table.peek(id);
-      if (later === row || later?.writer !== this.node.id) row = shared.find(id);
+      // Another service's deletion keeps the row's writer, and adds half a turn.
+      const isOwnChange = later !== row && later?.writer === this.node.id && Number.isInteger(later.turn);
+      if (!isOwnChange) row = shared.find(id);
     }
     if (row !== undefined && row.value === undefined) {
       await replication.fetch(row);
