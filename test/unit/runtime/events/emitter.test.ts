@@ -1,4 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
+import { FRAGMENT_BYTES } from '../../../../lib/engine/index.js';
 import { GwyhQueueFullError } from '../../../../lib/shared/errors.js';
 import { CHANNEL, Lab, times } from '../node-lab.js';
 
@@ -62,6 +64,30 @@ it('a direct event counts as sent, or as refused', () => {
   const { lab } = start({ maxSendQueueBytes: 100_000 }, 1);
   expect(() => times(9, () => lab.emit('other', 90_000))).toThrow(GwyhQueueFullError);
   expect([lab.counters.broadcastsSent, lab.queue.refused]).toEqual([4, 1]);
+});
+
+it.each([1, 100, 1_000])('a burst of %i-byte events shares messages that need no fragments', bytes => {
+  const lab = new Lab();
+  const listener = lab.add();
+  times(200, () => lab.queueEvent('a', bytes));
+  lab.sender.flush();
+  const messages = listener.inbox.slice();
+  expect(listener.takeEvents()).toEqual(times(200, i => i + 1));
+  expect(messages.length).toBeLessThan(100);
+  expect(Math.max(...messages.map(({ body }) => body.length))).toBeLessThanOrEqual(FRAGMENT_BYTES);
+});
+
+it('a lone event leaves within its emit, and those that follow it at once leave together', async () => {
+  const lab = new Lab({ network: { afterReactions: queueMicrotask } });
+  const listener = lab.add();
+  lab.pass(1_000);
+  await setImmediate();
+  lab.time += 100;
+  const takeCounts = () => listener.take().map(({ count }) => count);
+  times(4, () => lab.queueEvent());
+  expect(takeCounts()).toEqual([1]);
+  await setImmediate();
+  expect(takeCounts()).toEqual([3]);
 });
 
 describe('with deliverToSelf', () => {

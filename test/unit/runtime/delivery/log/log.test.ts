@@ -52,14 +52,6 @@ describe('a batch', () => {
     expect(sent.map(({ groupPattern }) => groupPattern)).toEqual(['x', 'y']);
   });
 
-  it.each([
-    [1, 64],
-    [1_024, 3],
-  ])('of %i-byte events holds %i', (bytes, count) => {
-    times(count + 1, i => add(i + 1, { bytes }));
-    expect([sent[0].count, sent[0].payloads[4], sent[0].topics]).toEqual([count, 1, undefined]);
-  });
-
   it('splits into its events', () => {
     add(1, { pattern: 'a' });
     const events = splitBatch(seal(2, { topic: B, pattern: 'b' }));
