@@ -39,7 +39,8 @@ if it misses a write that was answered before the read was sent; that column is 
         ),
       ),
       `By default, each replica loads a value for itself, so the database gets more loads than with Redis.
-With [\`distribute\`](../guides/cache-distribute.md), the replicas share a load instead, for more CPU and a higher p99.`,
+With [\`distribute\`](../guides/cache-distribute.md), the replicas share a load instead, for more CPU and a higher p99.
+The replicas of the [Keyv store](../guides/cache-store.md) share their values too.`,
     ];
   },
 };
