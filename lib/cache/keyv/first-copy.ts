@@ -2,15 +2,18 @@ import type { GwyhNode } from '../../runtime/index.js';
 import { cacheInternalsOf, logOf, udpNetwork } from '../../runtime/internal.js';
 import type { Log } from '../../shared/index.js';
 import type { MemberId } from '../base/invalidation.js';
-import { pause } from './peer.js';
+import { pause, SILENCE_MS } from './peer.js';
 import type { ReplicaSet } from './replica-set.js';
-import type { Sync } from './sync.js';
+import type { Exchange, Sync } from './sync.js';
 
-/** How long a replica looks for one that has a copy, and how long the copy may take, ms. */
+/** How long a replica waits without receiving any of its copy, and how long the copy may take, ms. */
 const SEARCH_MS = 5_000;
 const COPY_MS = 60_000;
 
 const POLL_MS = 5;
+
+/** A poll counts for no longer, ms. A start that computes cannot hear the others meanwhile. */
+const MAX_POLL_MS = 100;
 
 const ALL_VERSIONS = { maxAgeMs: Infinity };
 
@@ -21,8 +24,8 @@ export async function awaitFirstCopy(node: GwyhNode, sync: Sync, replicas: Repli
   const outcome = await search(node, sync, replicas);
   sync.hasCopy = true;
   if (outcome === 'copied' || !node.isRunning) return;
-  // Replicas that have started together each have a part.
-  for (const id of replicas.peers.keys()) sync.ask(id, ALL_VERSIONS);
+  // Replicas that have started together each have a part. One that answers late still takes this one for new.
+  for (const id of new Set([...replicas.peers.keys(), ...sync.meetings.keys()])) sync.ask(id, ALL_VERSIONS);
   if (outcome === 'first') return;
   if (cacheInternalsOf(node).joinState.isAlone) {
     return logOf(node).log(
@@ -38,23 +41,32 @@ export async function awaitFirstCopy(node: GwyhNode, sync: Sync, replicas: Repli
 }
 
 async function search(node: GwyhNode, sync: Sync, replicas: ReplicaSet): Promise<'copied' | 'first' | 'overdue'> {
-  const startedAt = node.clock.now();
-  const deadline = startedAt + COPY_MS;
-  const tried = new Set<MemberId>();
-  while (node.isRunning && node.clock.now() < deadline) {
-    const source = replicas.responsive.find(({ id, hasCopy }) => hasCopy && !tried.has(id));
-    // The join drops loaded values.
-    if (source !== undefined && !cacheInternalsOf(node).joinState.isAlone) {
-      tried.add(source.id);
-      const copy = sync.ask(source.id, { ...ALL_VERSIONS, withValues: true });
-      if (!(await sync.follow(copy, deadline)) || !(await copy.done)) continue;
+  const deadline = node.clock.now() + COPY_MS;
+  const copies = new Map<MemberId, Exchange>();
+  const countReplies = (): number => copies.values().reduce((sum, { replies }) => sum + replies, 0);
+  let isCopied = false;
+  let silentMs = 0;
+  while (node.isRunning && silentMs < SEARCH_MS && node.clock.now() < deadline) {
+    if (isCopied) {
       // Each replica must know this one before it serves, or their writes would not wait for it.
       await Promise.all([...sync.meetings.values()].map(meeting => sync.follow(meeting, deadline)));
       return 'copied';
     }
-    if (tried.size === 0 && sync.meetings.size === 0 && !expectsMembers(node)) return 'first';
-    if (node.clock.now() - startedAt >= SEARCH_MS) break;
+    const source = replicas.responsive.find(({ id, hasCopy }) => hasCopy && !copies.has(id));
+    const needsSource = copies.size === 0 || silentMs >= SILENCE_MS;
+    // The join drops loaded values.
+    if (source !== undefined && needsSource && !cacheInternalsOf(node).joinState.isAlone) {
+      const copy = sync.ask(source.id, { ...ALL_VERSIONS, withValues: true });
+      copies.set(source.id, copy);
+      void copy.done.then(isComplete => {
+        isCopied ||= isComplete;
+      });
+      silentMs = 0;
+    }
+    if (copies.size === 0 && sync.meetings.size === 0 && !expectsMembers(node)) return 'first';
+    const before = { at: node.clock.now(), replies: countReplies() };
     await pause(node, POLL_MS);
+    silentMs = countReplies() > before.replies ? 0 : silentMs + Math.min(node.clock.now() - before.at, MAX_POLL_MS);
   }
   return 'overdue';
 }
