@@ -9,6 +9,9 @@ export const SILENCE_MS = 1_000;
 /** The pause before a request that has failed is repeated, ms. */
 export const RETRY_MS = 250;
 
+/** A wait is counted in this many steps, so that a turn in which this process computes uses up only one. */
+const WAIT_STEPS = 4;
+
 /** Further rows wait, and then share pages. */
 const MAX_PAGES_IN_FLIGHT = 8;
 
@@ -47,7 +50,7 @@ export class Peer {
     private readonly link: PeerLink,
   ) {}
 
-  /** Resolves when the replica has the row, or must catch up to get it. */
+  /** Resolves when the replica has the row, or is silent. The time behind this node's own backlog is no silence. */
   send(row: Row): Promise<void> | undefined {
     if (this.isSilent && this.behindSince !== Infinity) return void this.fallBehind(row.since.at);
     const queued = this.queue.getOrInsertComputed(row.id, () => ({ row, arrival: Promise.withResolvers() }));
@@ -90,10 +93,15 @@ export class Peer {
 
   private async sendPage(page: PageWriter, arrivals: readonly QueuedRow['arrival'][]): Promise<void> {
     this.pagesInFlight++;
-    const isDelivered = await this.push(page.encode());
-    this.pagesInFlight--;
-    if (!isDelivered) this.giveUp(page.rows);
+    const delivery = this.push(page.encode());
+    const isPrompt = (await endsWithin(this.node, SILENCE_MS, delivery)) && (await delivery);
+    if (!isPrompt) {
+      this.isSilent = true;
+      for (const { arrival } of this.queue.values()) arrival.resolve();
+    }
     for (const { resolve } of arrivals) resolve();
+    if (!(await delivery)) this.giveUp(page.rows);
+    this.pagesInFlight--;
     this.sendQueued();
   }
 
@@ -138,7 +146,12 @@ export function pause({ clock }: GwyhNode, ms: number): Promise<void> {
 /** Resolves with whether the work has ended in time. */
 export function endsWithin({ clock }: GwyhNode, ms: number, work: Promise<unknown>): Promise<boolean> {
   return new Promise(resolve => {
-    const cancel = clock.schedule(clock.now() + ms, () => resolve(false));
+    let cancel: () => void;
+    const wait = (steps: number): void => {
+      if (steps === 0) return resolve(false);
+      cancel = clock.schedule(clock.now() + ms / WAIT_STEPS, () => wait(steps - 1));
+    };
+    wait(WAIT_STEPS);
     void work.then(() => {
       cancel();
       resolve(true);

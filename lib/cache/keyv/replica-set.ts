@@ -4,7 +4,7 @@ import { CACHE_NAMESPACE, digestOf, type MemberId } from '../base/invalidation.j
 import { decodePage, PageWriter } from './pages.js';
 import { endsWithin, Peer, type PeerLink, SILENCE_MS } from './peer.js';
 import type { RowTable } from './row-table.js';
-import type { Row } from './row.js';
+import { isLive, type Row } from './row.js';
 
 /** Part of the requests' names, so that replicas with different formats share nothing. */
 const FORMAT = 1;
@@ -30,6 +30,8 @@ export class ReplicaSet implements PeerLink {
   /** Stands for the service on the wire. */
   readonly service: string;
   readonly peers = new Map<MemberId, Peer>();
+  /** When a replica was last reported down, here or to one that has greeted this one. It may only be cut off. */
+  lostAt = -Infinity;
   private readonly fetches = new Map<string, Promise<void>>();
 
   constructor(
@@ -61,6 +63,15 @@ export class ReplicaSet implements PeerLink {
     return this.responsive.length < this.peers.size;
   }
 
+  isResponsive(member: MemberId | undefined): boolean {
+    return this.peers.get(member!)?.isSilent === false;
+  }
+
+  /** What counts in place of a row whose value could not be fetched. A holder that answers has evicted it. */
+  fallbackFor({ holder, replaced }: Row): Row | undefined {
+    return replaced?.value !== undefined && isLive(replaced) && !this.isResponsive(holder) ? replaced : undefined;
+  }
+
   add(id: MemberId): Peer {
     return this.peers.getOrInsertComputed(id, () => new Peer(id, this.node, this));
   }
@@ -68,18 +79,12 @@ export class ReplicaSet implements PeerLink {
   /** Resolves when each replica has the row, or is silent. Undefined if there is none to wait for. */
   send(row: Row): Promise<unknown> | undefined {
     const sent = this.asPushed(row);
-    const awaited = new Set<Peer>();
-    const arrivals: Promise<unknown>[] = [];
+    const arrivals: Promise<void>[] = [];
     for (const peer of this.peers.values()) {
       const arrival = peer.send(sent);
-      if (arrival === undefined || peer.isSilent) continue;
-      awaited.add(peer);
-      arrivals.push(arrival.then(() => awaited.delete(peer)));
+      if (arrival !== undefined && !peer.isSilent) arrivals.push(arrival);
     }
-    if (awaited.size === 0) return undefined;
-    return endsWithin(this.node, SILENCE_MS, Promise.all(arrivals)).then(() => {
-      for (const peer of awaited) peer.isSilent = true;
-    });
+    return arrivals.length === 0 ? undefined : Promise.all(arrivals);
   }
 
   /** Leaves out a loaded value that is too large to send unasked. */

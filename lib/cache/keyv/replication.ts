@@ -6,7 +6,7 @@ import { awaitFirstCopy } from './first-copy.js';
 import { pause, RETRY_MS, SILENCE_MS } from './peer.js';
 import { REQUEST_TIMEOUT_MS, ReplicaSet, type Rows } from './replica-set.js';
 import { MAX_MEMORY_MS } from './row-table.js';
-import { isLive, type Row } from './row.js';
+import { compareVersions, isLive, type Row } from './row.js';
 import { type Exchange, Sync, type SyncScope } from './sync.js';
 
 const TICK_MS = 250;
@@ -30,8 +30,6 @@ export class Replication {
   /** The ids of the state whose version has come without its value. */
   private readonly lacking = new Set<string>();
   private isRepairing = false;
-  /** When a replica was last reported down. It may only be cut off. */
-  private lostAt = -Infinity;
   private tickedAt = Infinity;
   private cancelTick: (() => void) | undefined;
 
@@ -49,7 +47,7 @@ export class Replication {
       this.sync.meet(id);
     });
     node.on('down', ({ id }) => {
-      if (this.replicas.peers.has(id)) this.lostAt = node.clock.now();
+      if (this.replicas.peers.has(id)) this.replicas.lostAt = node.clock.now();
       this.forget(id);
     });
     this.internals.onLeave(id => this.forget(id));
@@ -60,7 +58,7 @@ export class Replication {
 
   /** Whether a replica may be running that does not get this one's changes. */
   get isApart(): boolean {
-    if (this.replicas.hasSilent || this.node.clock.now() - this.lostAt < MAX_MEMORY_MS) return true;
+    if (this.replicas.hasSilent || this.node.clock.now() - this.replicas.lostAt < MAX_MEMORY_MS) return true;
     return this.internals.joinState.isAlone && this.internals.connectivity?.mayHaveInstances() === true;
   }
 
@@ -160,10 +158,14 @@ export class Replication {
   private async repairValue(id: string): Promise<void> {
     const row = this.rows.table.peek(id);
     if (this.lacksValue(id)) await this.replicas.fetch(row!, () => this.lacksValue(id));
-    const mayStillCome = this.rows.table.peek(id) !== row || this.replicas.hasSilent;
-    if (this.lacksValue(id) && mayStillCome) return;
+    // Other replicas that lack the value answer with the same version.
+    const isReplaced = (): boolean => compareVersions(this.rows.table.peek(id)!, row!) !== 0;
+    if (this.lacksValue(id) && (isReplaced() || this.replicas.hasSilent)) return;
     this.lacking.delete(id);
-    if (this.lacksValue(id)) this.rows.table.forget(row!);
+    if (!this.lacksValue(id)) return;
+    const fallback = this.replicas.fallbackFor(row!);
+    this.rows.table.forget(row!);
+    if (fallback !== undefined) this.rows.table.merge(fallback);
   }
 
   /** A test may await a call without running its virtual network. */

@@ -142,7 +142,7 @@ export class RowTable {
     this.expendable.count(row, 1);
   }
 
-  forget({ id, stamp }: Row): void {
+  forget({ id, stamp }: Pick<Row, 'id' | 'stamp'>): void {
     this.floor = Math.max(this.floor, stamp);
     this.state.delete(id);
     this.expendable.delete(id);

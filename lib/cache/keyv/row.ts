@@ -43,6 +43,8 @@ export interface Row extends Version {
   value?: StoredValue | undefined;
   /** The replica to ask for a missing value. */
   readonly holder?: MemberId | undefined;
+  /** The state that the key had, until the missing value has come. Its writer may die before it has sent it. */
+  readonly replaced?: Row | undefined;
   /** For finding equal values. */
   readonly digest?: string | undefined;
   /** When it was written, or when its load began. */
@@ -67,7 +69,7 @@ export function isLive({ kind, expiresAt }: Row): boolean {
 }
 
 export function asTombstone(row: Row): Row {
-  return { ...row, kind: 'deleted', value: undefined, expiresAt: 0 };
+  return { ...row, kind: 'deleted', value: undefined, replaced: undefined, expiresAt: 0 };
 }
 
 /** A hybrid logical clock: each tick follows all that this replica has seen, however wrong the wall clocks are. */

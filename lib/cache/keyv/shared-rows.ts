@@ -99,9 +99,10 @@ export class SharedRows implements Subscriber, Rows {
     const since =
       held !== undefined && compareVersions(row, held) === 0 && held.kind === row.kind ? held.since : row.since;
     const isStale = row.kind === 'loaded' && this.changes.isChangedByService(row.id, row.tags[0], row.since.at);
-    const merged = isStale ? asTombstone(row) : { ...row, since };
-    if (this.merge(merged, 'replica') && merged.kind === 'state' && merged.value === undefined)
-      this.replication.expectValue(row.id);
+    const isLacking = row.kind === 'state' && row.value === undefined;
+    const replaced = isLacking && held?.kind === 'state' ? (held.replaced ?? held) : undefined;
+    const merged = isStale ? asTombstone(row) : { ...row, since, replaced };
+    if (this.merge(merged, 'replica') && isLacking) this.replication.expectValue(row.id);
   }
 
   offer(row: Row): Row | undefined {
@@ -118,9 +119,14 @@ export class SharedRows implements Subscriber, Rows {
     // It stands for invalidations that could not be sent.
     if (kind === 'all') return void this.dropLoaded();
     if (source?.[0] === this.replication.replicas.service) return this.announce(invalidation, from!);
-    if (kind === 'key') return this.applyToKey(invalidation);
+    // Release 0.16.0 sends no stamp.
+    const stamp = source?.[1] ?? this.table.clock.tick();
+    this.table.clock.observe(stamp);
+    if (kind === 'key') return this.applyToKey(invalidation, stamp);
     this.changes.record(id, 'deletion', 'service');
-    if (this.table.hasTag(id)) void this.write(this.tombstone(id, id));
+    if (!this.table.hasTag(id)) return this.table.forget({ id, stamp });
+    void this.write(this.tombstone(id, id, { stamp, turn: 0, writer: from! }));
+    for (const row of this.table.liveRows(id)) this.remove(row, stamp);
   }
 
   flush(reason: FlushReason, before?: number): void {
@@ -187,18 +193,24 @@ export class SharedRows implements Subscriber, Rows {
   }
 
   /** Release 0.16.0 does not name its service, so its `set()` may be that of a replica, and evicts state too. */
-  private applyToKey({ id, digest, source }: Invalidation): void {
+  private applyToKey({ id, digest, source }: Invalidation, stamp: number): void {
     const row = this.table.peek(id);
     if (digest !== undefined && row !== undefined && isLive(row) && digest === this.digestOf(row)) return;
     this.changes.record(id, digest === undefined ? 'deletion' : 'update', 'service', row?.digest);
     if (row === undefined || !isLive(row)) return;
-    if (row.kind === 'loaded') {
-      this.table.unload(row);
-    } else if (digest === undefined || source === undefined) {
-      // All replicas arrive at the same version, which removes this row and no later one.
-      const { stamp, turn, writer } = row;
-      void this.write(this.tombstone(id, row.tags[0], { stamp, turn: turn + 0.5, writer }));
-    }
+    if (row.kind === 'loaded' || digest === undefined || source === undefined) this.remove(row, stamp);
+  }
+
+  /**
+   * Applies another service's deletion, which may arrive late. State with a later time was written after it, or by a
+   * clock that is ahead. Its writer knows which, and tells the others.
+   */
+  private remove(row: Row, deletedAt: number): void {
+    if (row.kind === 'loaded') return this.table.unload(row);
+    const { stamp, turn, writer } = row;
+    if (Math.max(stamp, turn) > deletedAt && this.replication.replicas.isResponsive(writer)) return;
+    // All replicas arrive at the same version, which removes this row and no later one.
+    void this.write(this.tombstone(row.id, row.tags[0], { stamp, turn: turn + 0.5, writer }));
   }
 
   /** A load has none unless it needed one. */

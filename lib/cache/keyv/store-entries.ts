@@ -180,6 +180,7 @@ export class StoreEntries {
       row = shared.find(id);
       if (row !== undefined && shared.isHidden(row, readSequence)) return undefined;
     }
+    if (row?.replaced !== undefined) row = replication.replicas.fallbackFor(row);
     if (row?.value === undefined || this.isOthersLoad(row)) return undefined;
     const value = shared.values.decode(row.value);
     return value === undefined ? undefined : { value, expiresAt: row.expiresAt, isText: row.value.isText };

@@ -29,6 +29,8 @@ interface Greeting {
   readonly hasCopy: boolean;
   readonly time: number;
   readonly floor: number;
+  /** The time since a replica was last reported down. */
+  readonly sinceLossMs: number;
   readonly peers: readonly MemberId[];
 }
 
@@ -99,9 +101,10 @@ export class Sync {
       exchange.replies++;
       if (isGreeted) return this.replicas.receive(reply, member);
       isGreeted = true;
-      const { hasCopy, time, floor, peers } = decodePacket<Greeting>(reply).message;
+      const { hasCopy, time, floor, sinceLossMs, peers } = decodePacket<Greeting>(reply).message;
       this.rows.table.clock.observe(time);
       this.rows.table.floor = Math.max(this.rows.table.floor, floor);
+      this.replicas.lostAt = Math.max(this.replicas.lostAt, this.node.clock.now() - sinceLossMs);
       this.admit(member, hasCopy);
       for (const other of peers) if (!this.replicas.peers.has(other)) this.meet(other);
     });
@@ -132,7 +135,9 @@ export class Sync {
       (maxAgeMs > 0 && row.since.at >= askedSince && (writer ?? row.writer) === row.writer);
     const peers = this.replicas.responsive.map(({ id }) => id);
     const { clock, floor } = this.rows.table;
-    request.write(encodePacket({ hasCopy: this.hasCopy, time: clock.last, floor, peers } satisfies Greeting));
+    const sinceLossMs = this.node.clock.now() - this.replicas.lostAt;
+    const greeting: Greeting = { hasCopy: this.hasCopy, time: clock.last, floor, sinceLossMs, peers };
+    request.write(encodePacket(greeting));
     if (behindSince !== Infinity || maxAgeMs > 0) await this.list(request, isWanted, withValues);
     if (request.isCancelled && behindSince !== Infinity) peer.fallBehind(behindSince);
     request.end();
