@@ -16,12 +16,17 @@ const TICK_MS = 5;
 /** Hits wait this long for a message that leaves anyway, ms. */
 const COPY_DELAY_MS = 100;
 
+/** A replica that has been silent for this many of those delays may be far away, and is probed only once in as many. */
+const ROUNDS_PER_PROBE = 10;
+
 /** A replica that does not answer for this long loses its keys, ms. */
 const TIMEOUT_MS = 2_000;
 
 /** A message holds about this many characters of updates, and as many of calls. */
 const PAGE_LENGTH = 16_384;
 const HITS_PER_UPDATE = 8;
+
+const pageLengthOf = (node: GwyhNode): number => Math.min(PAGE_LENGTH, node.maxMessageBytes / 4);
 
 /**
  * | State       | The replica                                                                 |
@@ -35,13 +40,14 @@ const HITS_PER_UPDATE = 8;
 export type State = 'absent' | 'new' | 'returning' | 'deciding' | 'leaving';
 
 /**
- * `skipped` are the replicas that do not answer the sender. `copy` asks for a key's count, and `sync` for nothing.
- * `rejoin` says that the sender has stopped waiting, so that others may have decided in the receiver's place.
+ * | Call     | The sender                                                                          |
+ * | -------- | ----------------------------------------------------------------------------------- |
+ * | `count`  | asks for a verdict. `skipped` are the key's holders that do not answer the sender   |
+ * | `reset`  | lifts a block                                                                       |
+ * | `sync`   | only wants its hits to leave at once                                                |
+ * | `rejoin` | has stopped waiting, so that others may have decided in the receiver's place        |
  */
-export type Call =
-  | ['count', key: string, Attempt, skipped: NodeId[]]
-  | ['copy' | 'reset', string]
-  | ['sync' | 'rejoin'];
+export type Call = ['count', key: string, Attempt, skipped: NodeId[]] | ['reset', key: string] | ['sync' | 'rejoin'];
 
 /** To `count`: a verdict, or the replica to ask instead. To the other calls: true. */
 export type Answer = Verdict | NodeId | true;
@@ -77,7 +83,7 @@ export class Peer {
   readonly unsent = new Map<Count, Hit>();
   /** How far its clock is ahead at least. Without that, hits that a pause has held up would count as new. */
   private offset = { ms: -Infinity, at: 0 };
-  private readonly calls: { call: Call; resolve: (answer?: Answer) => void; onSlow?: () => void }[] = [];
+  private readonly calls: { call: Call; resolve: (answer?: Answer) => void }[] = [];
   private isSyncDue = false;
 
   constructor(
@@ -92,13 +98,10 @@ export class Peer {
     return this.own.peers.get(this.id) !== this;
   }
 
-  /**
-   * The calls of a turn leave together. Resolves with undefined if the replica fails, and with `onSlow` also after
-   * `MAX_WAIT_MS`. That listener is called after half of this time.
-   */
-  call(call: Call, onSlow?: () => void): Promise<Answer | undefined> {
+  /** The calls of a turn leave together. Resolves with undefined if the replica fails, or leaves a `count` waiting. */
+  call(call: Call): Promise<Answer | undefined> {
     if (this.calls.length === 0) this.own.table.node.clock.endOfTurn(() => void this.sendCalls());
-    return new Promise(resolve => this.calls.push({ call, resolve, onSlow }));
+    return new Promise(resolve => this.calls.push({ call, resolve }));
   }
 
   /** Queues a count, with its hits from this one on. */
@@ -116,9 +119,10 @@ export class Peer {
   async syncSoon(): Promise<void> {
     if (this.isSyncDue) return;
     this.isSyncDue = true;
-    while (!this.isRemoved && (this.unsent.size > 0 || this.isSilent)) {
+    for (let round = 1; !this.isRemoved && (this.unsent.size > 0 || this.isSilent); round++) {
       await sleep(this.own.table.node, COPY_DELAY_MS);
-      if (this.unsent.size > 0 || this.isSilent) await this.sync();
+      const isProbeDue = this.isSilent && (round < ROUNDS_PER_PROBE || round % ROUNDS_PER_PROBE === 0);
+      if (this.unsent.size > 0 || isProbeDue) await this.sync();
     }
     this.isSyncDue = false;
   }
@@ -133,41 +137,47 @@ export class Peer {
 
   private async sendCalls(): Promise<void> {
     const { node } = this.own.table;
-    const batch = this.calls.splice(0, Math.min(PAGE_LENGTH, node.maxMessageBytes / 4) / 256);
+    const batch = this.calls.splice(0, pageLengthOf(node) / 256);
     if (this.calls.length > 0) void this.sendCalls();
-    let waitedMs = 0;
-    const tick = (): void => {
-      waitedMs += TICK_MS;
-      if (waitedMs === MAX_WAIT_MS / 2) for (const { onSlow } of batch) onSlow?.();
-      if (waitedMs < MAX_WAIT_MS) cancel = node.clock.schedule(node.clock.now() + TICK_MS, tick);
-      if (waitedMs < MAX_WAIT_MS) return;
-      for (const { resolve, onSlow } of batch) if (onSlow !== undefined) resolve();
-      if (!this.isSilent) void this.call(['rejoin']).then(() => this.syncSoon());
-      this.isSilent = true;
+    let cancelTick!: () => void;
+    const wait = (leftMs: number): void => {
+      if (leftMs <= 0) this.stopWaitingFor(batch);
+      else cancelTick = node.clock.schedule(node.clock.now() + TICK_MS, () => wait(leftMs - TICK_MS));
     };
-    let cancel = node.clock.schedule(node.clock.now() + TICK_MS, tick);
+    wait(MAX_WAIT_MS);
     const { answers } = await this.exchange(batch.map(({ call }) => call));
-    cancel();
+    cancelTick();
     batch.forEach(({ resolve }, i) => resolve(answers[i]));
   }
 
-  private async exchange(calls: Call[], page = this.takePage()): Promise<{ hasMore: boolean; answers: Answer[] }> {
+  private stopWaitingFor(batch: Peer['calls']): void {
+    for (const { call, resolve } of batch) if (call[0] === 'count') resolve();
+    if (!this.isSilent) void this.call(['rejoin']).then(() => this.syncSoon());
+    this.isSilent = true;
+  }
+
+  /** Sends one request. If the replica has ignored its page for lack of a good `sentAt`, repeats the page once. */
+  private async exchange(calls: Call[], ignoredPage?: Update[]): Promise<{ hasMore: boolean; answers: Answer[] }> {
     const { name, table } = this.own;
     const options = { namespace: STATUS_NAMESPACE, member: this.id, timeoutMs: TIMEOUT_MS };
     const startedAt = table.now;
+    const page = ignoredPage ?? this.takePage();
     const hadMore = this.unsent.size > 0 || this.own.unbalanced !== undefined;
     // The node's own warnings report a member that is lost.
     const reply = await table.node.request(`${name}:sync`, this.encode(page, calls), options).catch(() => undefined);
-    if (reply === undefined && !this.isRemoved) this.own.replace(this);
-    if (reply === undefined) return { hasMore: false, answers: [] };
-    const { age, hasMore, items: answers } = this.receive<Answer>(reply.payload, Infinity);
+    const received = reply && this.receive<Answer>(reply.payload, Infinity);
+    if (received === undefined || (received.age === Infinity && ignoredPage !== undefined)) {
+      if (!this.isRemoved) this.own.replace(this);
+      return { hasMore: false, answers: [] };
+    }
     if (table.now - startedAt <= MAX_WAIT_MS) this.isSilent = false;
-    return { hasMore: age === Infinity ? (await this.exchange([], page)).hasMore : hasMore || hadMore, answers };
+    const { hasMore } = received.age === Infinity ? await this.exchange([], page) : received;
+    return { hasMore: hasMore || hadMore, answers: received.items };
   }
 
   private takePage(): Update[] {
     const page: Update[] = [];
-    let room = Math.min(PAGE_LENGTH, this.own.table.node.maxMessageBytes / 4);
+    let room = pageLengthOf(this.own.table.node);
     for (const [count, from] of this.unsent) {
       const hits = count.hitsFrom(from, HITS_PER_UPDATE + 1);
       this.unsent.delete(count);

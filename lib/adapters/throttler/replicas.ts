@@ -5,14 +5,16 @@ import { BEFORE_ALL_HITS, type Count, type Hit } from './count.js';
 import { CountTable } from './count-table.js';
 import { MAX_WAIT_MS, type OwnReplica, Peer, sleep, type State } from './peer.js';
 
-/** How many replicas keep each count, beside those that are new or leaving. */
-const COPIES = 2;
+/** How many replicas keep each count, beside those that are new, leaving or silent. */
+export const COPIES = 2;
 
 /** Other work runs after a rebalancing has handled this many counts. */
 const COUNTS_PER_TURN = 1_000;
 
 /** Of a key's holders, the first with the highest rank decides. */
 const RANKS = { absent: 0, new: 1, returning: 2, deciding: 3, leaving: 3 };
+
+export const isSilent = (replica: object): replica is Peer => replica instanceof Peer && replica.isSilent;
 
 const isStaying = (state: State): boolean => state !== 'absent' && state !== 'leaving';
 
@@ -22,6 +24,7 @@ const isStaying = (state: State): boolean => state !== 'absent' && state !== 'le
  */
 export class Replicas implements OwnReplica {
   readonly table: CountTable;
+  readonly internals: ReturnType<typeof cacheInternalsOf>;
   readonly seed: number;
   readonly peers = new Map<NodeId, Peer>();
   state: State = 'new';
@@ -41,7 +44,7 @@ export class Replicas implements OwnReplica {
   ) {
     this.table = new CountTable(node);
     this.seed = hashOf(node.id);
-    const internals = cacheInternalsOf(node);
+    const internals = (this.internals = cacheInternalsOf(node));
     internals.watchServers(STATUS_NAMESPACE, name, (id, isServer) => (isServer ? this.peerOf(id) : this.remove(id)));
     internals.onEnd(() => void this.leave());
     node.on('ready', () => void this.join());
@@ -65,7 +68,7 @@ export class Replicas implements OwnReplica {
     if (this.state === 'new' && this.peers.size === 0) this.setState(this, 'returning');
     const holders = this.holdersOf(count.key);
     // A test whose network stands still may go on with any replica.
-    const { isNetworkPaused } = cacheInternalsOf(this.node);
+    const { isNetworkPaused } = this.internals;
     for (const peer of isNetworkPaused ? this.peers.values() : holders) {
       if (!(peer instanceof Peer) || !isStaying(peer.state)) continue;
       const from = count.holders?.includes(peer) ? hit : BEFORE_ALL_HITS;
@@ -85,7 +88,7 @@ export class Replicas implements OwnReplica {
     await this.syncAll();
     if (!isStaying(this.state)) return;
     this.setState(this, 'deciding');
-    this.takeover = Promise.race([this.syncAll(), sleep(this.node, MAX_WAIT_MS / 2)]);
+    this.takeover = this.internals.unlessPaused(Promise.race([this.syncAll(), sleep(this.node, MAX_WAIT_MS / 2)]));
     await this.takeover;
     this.takeover = undefined;
     this.isJoining = false;
@@ -110,13 +113,14 @@ export class Replicas implements OwnReplica {
     if (this.peers.delete(id)) this.setState(peer!, 'absent');
   }
 
-  private holdersOf(key: string): (Peer | this)[] {
+  /** In the order of their hashes. Without the rule for silent ones, each replica far from all would count by itself. */
+  holdersOf(key: string): (Peer | this)[] {
     const others = [this, ...this.peers.values()].filter(({ state }) => state !== 'absent');
     const holders = [];
     for (let copies = 0; copies < COPIES && others.length > 0;) {
       const [holder] = others.splice(others.indexOf(findAffine(others, key)!), 1);
       holders.push(holder);
-      if (holder.state === 'deciding' || holder.state === 'returning') copies++;
+      if ((holder.state === 'deciding' || holder.state === 'returning') && !isSilent(holder)) copies++;
     }
     return holders;
   }

@@ -69,6 +69,19 @@ describe('a deploy', () => {
     expect(replicas.complaints).toEqual([]);
   });
 
+  it('counts each request once although the messages that hand a key over are late', async () => {
+    const replicas = await ThrottledReplicas.start(3);
+    const [leaving, next] = replicas.instances.map(({ host }) => host);
+    replicas.network.conditions = (from, to) => ({
+      latencyMs: from.address === leaving && to.address === next ? 20 : 0.2,
+    });
+    await replicas.pass(5_000);
+    const stop = startTraffic(replicas, [2]);
+    await replicas.network.run(50);
+    await replicas.outcome(replicas.nodes[0].close());
+    expect(await stop()).toEqual([]);
+  });
+
   it.each([1, 3])(
     'keeps blocks and counts if %d replicas start together, and the old ones stop together',
     async size => {
@@ -167,6 +180,92 @@ describe.each([500, 3_000, 60_000])('a replica that is frozen for %d ms', ms => 
     expect(await replicas.burst(9, ALL, callers('caller'))).toEqual(each(2));
     expect(await replicas.burst(3, ALL, callers('meanwhile'))).toEqual(each(0));
     expect(await replicas.burst(30, ALL, callers('afterwards'))).toEqual(each(10));
+  });
+});
+
+it('a burst that waits for a frozen replica gets exactly the rest of its limit', async () => {
+  const replicas = await ThrottledReplicas.start(6);
+  await replicas.burst(4, [0], callers('caller'));
+  await replicas.pass(200);
+  replicas.instances[5].stall();
+  const start = replicas.network.now();
+  expect(await replicas.burst(50, [0, 1, 2, 3, 4], callers('caller'))).toEqual(each(6));
+  expect(replicas.network.now() - start).toBeLessThan(120);
+});
+
+it('a reset waits two seconds for a frozen replica', async () => {
+  const replicas = await ThrottledReplicas.start(3);
+  replicas.instances[2].stall();
+  const start = replicas.network.now();
+  await replicas.outcome(replicas.storages[0].reset('ann'));
+  expect(replicas.network.now() - start).toBeLessThan(2_100);
+});
+
+it('a reset ends although a replica computes for 1.2 s in each turn', async () => {
+  const replicas = await ThrottledReplicas.start(2);
+  const { network } = replicas;
+  // What has waited runs first, and the next computation follows.
+  const compute = () => {
+    replicas.instances[1].resume();
+    void replicas.sleep(0.1).then(() => replicas.instances[1].stall());
+    network.schedule(network.now() + 1_200, compute);
+  };
+  compute();
+  await network.run(10);
+  const start = network.now();
+  await replicas.outcome(replicas.storages[0].reset('ann'));
+  expect(network.now() - start).toBeLessThan(5_000);
+});
+
+describe('two zones', () => {
+  /** The first half of the replicas is in one zone. */
+  async function startZones(size: number, roundTripMs: number) {
+    const replicas = await ThrottledReplicas.start(size);
+    const west = new Set(replicas.instances.slice(0, size / 2).map(({ host }) => host));
+    replicas.network.conditions = (from, to) => ({
+      latencyMs: west.has(from.address) === west.has(to.address) ? 0.25 : roundTripMs / 2,
+    });
+    await replicas.pass(10_000);
+    return replicas;
+  }
+
+  async function datagramsOf({ network }, step) {
+    const { sent } = network.counts;
+    await step();
+    return network.counts.sent - sent;
+  }
+
+  it('with a round trip of 80 ms share one limit, at a cost that does not grow with the hits', async () => {
+    const replicas = await startZones(6, 80);
+    const all = runningOf(replicas);
+    expect(await replicas.burst(30, all, callers('caller'))).toEqual(each(10));
+    const requests = () => replicas.admitted(60, all, 'hot', UNLIMITED);
+    const early = await datagramsOf(replicas, requests);
+    await replicas.burst(3_000, all, ['hot'], UNLIMITED);
+    await replicas.pass(10_000);
+    expect(await datagramsOf(replicas, requests)).toBeLessThan(1.5 * early);
+  });
+
+  it('with a round trip of 150 ms admit the limit once each, without a wait, and rest afterwards', async () => {
+    const replicas = await startZones(8, 150);
+    const { network } = replicas;
+    const idle = await datagramsOf(replicas, () => network.run(10_000));
+    // The replicas find out which others are too far away.
+    for (const round of [1, 2, 3]) await replicas.burst(8, runningOf(replicas), callers(`round ${round}`));
+    await network.run(5_000);
+
+    const start = network.now();
+    expect(await replicas.burst(40, [0, 1, 2, 3], callers('west'))).toEqual(each(10));
+    expect(await replicas.burst(40, [4, 5, 6, 7], callers('east'))).toEqual(each(10));
+    expect(network.now() - start).toBeLessThan(20);
+    await network.run(1_000);
+    const pairs = 8 * 4;
+    const perPairAndSecond = ((await datagramsOf(replicas, () => network.run(10_000))) - idle) / pairs / 10;
+    expect(perPairAndSecond).toBeLessThan(5);
+
+    const closedAt = network.now();
+    await replicas.outcome(replicas.nodes[0].close());
+    expect(network.now() - closedAt).toBeLessThan(1_500);
   });
 });
 

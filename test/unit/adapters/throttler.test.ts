@@ -170,6 +170,17 @@ it('does not hang a test that runs its network only between requests', async () 
   await storages[0].reset('ann');
 });
 
+it('does not hang a test that stops its network at any moment of a join', async () => {
+  const replicas = await ThrottledReplicas.start(1);
+  await replicas.launch();
+  await replicas.network.runUntil(() => replicas.nodes[1].isReady, 10_000);
+  for (let step = 0; step < 20; step++) {
+    await replicas.network.run(1);
+    const records = await Promise.all(callers(`step ${step}`, 4).map(caller => replicas.hit(1, caller)));
+    expect(records.map(({ totalHits }) => totalHits)).toEqual(each(1, 4));
+  }
+}, 20_000);
+
 it('shares long keys and large bursts in the smallest messages', async () => {
   const replicas = await ThrottledReplicas.start(0);
   for (const _ of ALL) await replicas.launch({ maxMessageBytes: 1_024 });

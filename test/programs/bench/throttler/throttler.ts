@@ -1,5 +1,4 @@
 import { UsageError } from '../../../support/processes/program.js';
-import { spreadText } from '../../report/text.js';
 import type { Bench } from '../bench.js';
 import { countOption } from '../list-option.js';
 import { cpuSeconds, pause } from '../processes.js';
@@ -8,9 +7,19 @@ import { textTable } from '../text-table.js';
 import { missingBroker } from '../transports/broker.js';
 import { atMost, medianAtMost, type Verdict, verdictsText } from '../verdicts.js';
 import { Deployment } from './deployment.js';
-import type { ReplicaSetup } from './replica.js';
+import {
+  cpuRatio,
+  frozenText,
+  latencyRatio,
+  type Load,
+  LOADS,
+  type Run,
+  STORAGES,
+  THROTTLER_COLUMNS,
+  throttlerCells,
+  type ThrottlerResult,
+} from './result.js';
 
-const STORAGES = ['memory', 'redis', 'gwyh'] as const;
 const REPLICAS = 3;
 const CALLERS = 10_000;
 
@@ -18,18 +27,12 @@ const CALLERS = 10_000;
 const FREEZE_MS = 1_500;
 
 /** A steady load leaves the processes idle between requests. A busy one lets them batch. */
-const LOADS = { steady: { clients: 1, pauseMs: 2 }, busy: { clients: 32, pauseMs: 0 } };
+const CLIENTS = { steady: { clients: 1, pauseMs: 2 }, busy: { clients: 32, pauseMs: 0 } };
 
 /** Within a run, the storages take short turns, so that a slow moment of the machine hits them all. */
 const DEFAULTS = { runs: 5, warmUpRequests: 20_000, turns: 4 };
 const QUICK = { runs: 1, warmUpRequests: 3_000, turns: 2 };
 const REQUESTS_PER_TURN = { steady: 400, busy: 2_000 };
-
-type Storage = ReplicaSetup['storage'];
-type Load = keyof typeof LOADS;
-type Figures = { medianMs: number; cpuMs: number };
-type Run = Record<Storage, Figures>;
-type ThrottlerResult = Record<Load, Run[]> & { frozenMs: number[] };
 
 export const throttler: Bench<ThrottlerResult> = {
   summary: "a throttled HTTP request to three replicas, beside the throttler's own storage and its Redis storage",
@@ -47,8 +50,7 @@ export const throttler: Bench<ThrottlerResult> = {
       const result: ThrottlerResult = { steady: [], busy: [], frozenMs: [] };
       for (let run = 1; run <= runs; run++) {
         progress(`run ${run} of ${runs}`);
-        for (const load of ['steady', 'busy'] as const)
-          result[load].push(await takeTurns(deployments, load, defaults.turns));
+        for (const load of LOADS) result[load].push(await takeTurns(deployments, load, defaults.turns));
       }
       for (let run = 0; run < runs; run++) result.frozenMs.push(await slowestBesideFrozen(deployments.at(-1)!, run));
       return result;
@@ -57,26 +59,15 @@ export const throttler: Bench<ThrottlerResult> = {
     }
   },
 
-  table(result) {
-    const { frozenMs, ...loads } = result;
-    const rows = Object.entries(loads).flatMap(([load, runs]) =>
-      STORAGES.map(storage => [
-        `${load}, ${storage}`,
-        spreadText(runs.map(run => run[storage].medianMs)),
-        spreadText(runs.map(run => run[storage].cpuMs)),
-      ]),
-    );
-    const head = ['Load and storage', 'Median latency, ms', 'CPU per request, ms'];
-    const frozen = `Slowest request with a frozen replica: ${spreadText(frozenMs)} ms\n`;
-    return `${textTable(head, rows)}\n${frozen}${ratiosText(result)}${verdictsText(judge(result))}`;
-  },
+  table: result =>
+    `${textTable(THROTTLER_COLUMNS, throttlerCells(result))}\n${frozenText(result)}\n${verdictsText(judge(result))}`,
 
   isFailed: result => judge(result).some(({ isMet }) => !isMet),
 };
 
 /** Returns the latency of each request, and the CPU time of the replicas and Redis, in milliseconds. */
 async function measure(deployment: Deployment, load: Load, requests: number) {
-  const { clients, pauseMs } = LOADS[load];
+  const { clients, pauseMs } = CLIENTS[load];
   const before = cpuSeconds(deployment.pids);
   const end = deployment.sent + requests;
   const latencies: number[] = [];
@@ -103,7 +94,7 @@ async function slowestBesideFrozen(deployment: Deployment, run: number): Promise
   let slowest = 0;
   for (const signal of ['SIGSTOP', 'SIGCONT'] as const) {
     worker.signal(signal);
-    for (const end = performance.now() + FREEZE_MS; performance.now() < end; await pause(LOADS.steady.pauseMs)) {
+    for (const end = performance.now() + FREEZE_MS; performance.now() < end; await pause(CLIENTS.steady.pauseMs)) {
       const other = (run + 1 + (deployment.sent % (REPLICAS - 1))) % REPLICAS;
       slowest = Math.max(slowest, await timeRequest(deployment, other));
     }
@@ -128,22 +119,10 @@ async function takeTurns(deployments: readonly Deployment[], load: Load, turns: 
   ) as Run;
 }
 
-/** A storage adds what it takes beyond the throttler's own. */
-const addedLatency = ({ memory, redis, gwyh }: Run): number =>
-  (gwyh.medianMs - memory.medianMs) / Math.max(redis.medianMs - memory.medianMs, 0);
-const cpu = ({ redis, gwyh }: Run): number => gwyh.cpuMs / redis.cpuMs;
-
-const RATIOS = (['steady', 'busy'] as const).flatMap(load => [
-  { load, name: 'added latency against Redis', of: addedLatency },
-  { load, name: 'CPU against Redis', of: cpu },
-]);
-
-const ratiosText = (result: ThrottlerResult): string =>
-  RATIOS.map(({ load, name, of }) => `${load}, ${name}: ${spreadText(result[load].map(of))}\n`).join('');
-
 function judge(result: ThrottlerResult): Verdict[] {
   return [
-    ...RATIOS.flatMap(({ load, name, of }) => medianAtMost(load, name, result[load].map(of), 1)),
+    ...LOADS.flatMap(load => medianAtMost(load, 'added latency against Redis', result[load].map(latencyRatio), 1)),
+    ...LOADS.flatMap(load => medianAtMost(load, 'CPU against Redis', result[load].map(cpuRatio), 1)),
     atMost('frozen', 'slowest request, ms', Math.max(...result.frozenMs), 150),
   ];
 }

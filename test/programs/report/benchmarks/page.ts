@@ -8,6 +8,7 @@ import { overload } from './overload.js';
 import { scale } from './scale.js';
 import type { Section } from './section.js';
 import { shop } from './shop.js';
+import { throttler } from './throttler.js';
 
 const SECTIONS: readonly Section<unknown>[] = [
   shop,
@@ -17,6 +18,7 @@ const SECTIONS: readonly Section<unknown>[] = [
   scale,
   invalidation,
   hits,
+  throttler,
   requestFaults,
   overload,
 ];

@@ -90,6 +90,18 @@ describe('the performance pages', () => {
     expect(page).toContain('3 runs of `npm run bench -- faults`');
   });
 
+  it("compare the latency that the throttler's storages add to Nest's own", () => {
+    const runs = [3, 5, 9].map(ms => ({
+      memory: { medianMs: 1, cpuMs: 1 },
+      redis: { medianMs: 3, cpuMs: 2 },
+      gwyh: { medianMs: ms, cpuMs: 3 },
+    }));
+    const result = { environment: {}, steady: runs, busy: runs, frozenMs: [110, 120, 130] };
+    const { page } = renderRuns({ throttler: [JSON.stringify(result)] });
+    expect(page).toMatch(/\| busy \| gwyh \/ Redis \| 2\S* \(1\S* to 4\S*\) \| 1\.50? \|/);
+    expect(page).toContain('3 runs of `npm run bench -- throttler`');
+  });
+
   it('show the shop for each version of Node.js, and lead the README with the newest', () => {
     const { page, readme } = renderRuns({
       shop: [shopLine('v22.1.0', 900), shopLine('v24.1.0', 100, 400), shopLine('v24.2.0', 300)],
