@@ -44,10 +44,9 @@ export type State = 'absent' | 'new' | 'returning' | 'deciding' | 'leaving';
  * | -------- | ----------------------------------------------------------------------------------- |
  * | `count`  | asks for a verdict. `skipped` are the key's holders that do not answer the sender   |
  * | `reset`  | lifts a block                                                                       |
- * | `sync`   | only wants its hits to leave at once                                                |
  * | `rejoin` | has stopped waiting, so that others may have decided in the receiver's place        |
  */
-export type Call = ['count', key: string, Attempt, skipped: NodeId[]] | ['reset', key: string] | ['sync' | 'rejoin'];
+export type Call = ['count', key: string, Attempt, skipped: NodeId[]] | ['reset', key: string] | ['rejoin'];
 
 /** To `count`: a verdict, or the replica to ask instead. To the other calls: true. */
 export type Answer = Verdict | NodeId | true;
@@ -57,6 +56,9 @@ export type Answer = Verdict | NodeId | true;
  * on the receiver's clock, or a little earlier. Without it, the receiver ignores the state and the updates.
  */
 type Message<Item> = [clock: number, sentAt: number | null, State, version: number, hasMore: boolean, Update[], Item[]];
+
+/** The age is infinite if the message's state and updates were ignored. */
+type Received<Item> = { age: number; hasMore: boolean; items: Item[] };
 
 /** The replica of this process. */
 export interface OwnReplica extends Pick<Peer, 'state' | 'stateVersion'> {
@@ -105,8 +107,10 @@ export class Peer {
   }
 
   /** Queues a count, with its hits from this one on. */
-  copy(count: Count, from: Hit): void {
+  copy(count: Count, from: Hit, isUrgent = false): void {
     if (!isBefore(this.unsent.get(count) ?? from, from)) this.unsent.set(count, from);
+    // These hits leave with their verdicts. At the end of the turn, a pause could have come in between.
+    if (isUrgent) void Promise.resolve().then(() => (this.unsent.size > 0 ? this.exchange([]) : undefined));
     void this.syncSoon();
   }
 
@@ -145,8 +149,7 @@ export class Peer {
       else cancelTick = node.clock.schedule(node.clock.now() + TICK_MS, () => wait(leftMs - TICK_MS));
     };
     wait(MAX_WAIT_MS);
-    const { answers } = await this.exchange(batch.map(({ call }) => call));
-    cancelTick();
+    const { items: answers } = await this.exchange(batch.map(({ call }) => call)).finally(() => cancelTick());
     batch.forEach(({ resolve }, i) => resolve(answers[i]));
   }
 
@@ -157,22 +160,21 @@ export class Peer {
   }
 
   /** Sends one request. If the replica has ignored its page for lack of a good `sentAt`, repeats the page once. */
-  private async exchange(calls: Call[], ignoredPage?: Update[]): Promise<{ hasMore: boolean; answers: Answer[] }> {
+  private async exchange(calls: Call[], page = this.takePage(), isRepeat = false): Promise<Received<Answer>> {
     const { name, table } = this.own;
     const options = { namespace: STATUS_NAMESPACE, member: this.id, timeoutMs: TIMEOUT_MS };
     const startedAt = table.now;
-    const page = ignoredPage ?? this.takePage();
     const hadMore = this.unsent.size > 0 || this.own.unbalanced !== undefined;
     // The node's own warnings report a member that is lost.
     const reply = await table.node.request(`${name}:sync`, this.encode(page, calls), options).catch(() => undefined);
     const received = reply && this.receive<Answer>(reply.payload, Infinity);
-    if (received === undefined || (received.age === Infinity && ignoredPage !== undefined)) {
+    if (received === undefined || (received.age === Infinity && isRepeat)) {
       if (!this.isRemoved) this.own.replace(this);
-      return { hasMore: false, answers: [] };
+      return { age: Infinity, hasMore: false, items: [] };
     }
     if (table.now - startedAt <= MAX_WAIT_MS) this.isSilent = false;
-    const { hasMore } = received.age === Infinity ? await this.exchange([], page) : received;
-    return { hasMore: hasMore || hadMore, answers: received.items };
+    const { hasMore } = received.age === Infinity ? await this.exchange([], page, true) : received;
+    return { ...received, hasMore: hasMore || hadMore };
   }
 
   private takePage(): Update[] {
@@ -196,8 +198,7 @@ export class Peer {
     return Buffer.from(JSON.stringify([table.now, Math.floor(table.now + offsetMs), ...status, page, items]));
   }
 
-  /** The age is infinite if the message's state and updates were ignored. */
-  private receive<Item>(payload: Uint8Array, maxAge: number): { age: number; hasMore: boolean; items: Item[] } {
+  private receive<Item>(payload: Uint8Array, maxAge: number): Received<Item> {
     const json = Buffer.from(payload).toString();
     const [clock, sentAt, state, version, hasMore, updates, items] = JSON.parse(json) as Message<Item>;
     const { now } = this.own.table;

@@ -8,6 +8,9 @@ import { MAX_WAIT_MS, type OwnReplica, Peer, sleep, type State } from './peer.js
 /** How many replicas keep each count, beside those that are new, leaving or silent. */
 export const COPIES = 2;
 
+/** So many hits before the limit, and the block, are copied at once. A small limit then survives its decider's pause. */
+const URGENT_HITS = 16;
+
 /** Other work runs after a rebalancing has handled this many counts. */
 const COUNTS_PER_TURN = 1_000;
 
@@ -44,9 +47,9 @@ export class Replicas implements OwnReplica {
   ) {
     this.table = new CountTable(node);
     this.seed = hashOf(node.id);
-    const internals = (this.internals = cacheInternalsOf(node));
-    internals.watchServers(STATUS_NAMESPACE, name, (id, isServer) => (isServer ? this.peerOf(id) : this.remove(id)));
-    internals.onEnd(() => void this.leave());
+    this.internals = cacheInternalsOf(node);
+    this.internals.watchServers(STATUS_NAMESPACE, name, (id, serves) => (serves ? this.peerOf(id) : this.remove(id)));
+    this.internals.onEnd(() => void this.leave());
     node.on('ready', () => void this.join());
     if (node.isReady) void this.join();
   }
@@ -62,19 +65,19 @@ export class Replicas implements OwnReplica {
     return decider instanceof Peer ? decider : undefined;
   }
 
-  /** Sends a new hit to the count's holders, and all hits to those that lack the count. A block leaves at once. */
+  /** Sends a new hit to the count's holders, and all hits to those that lack the count. */
   share(count: Count, hit?: Hit): void {
     // A replica that has had nobody to ask knows more than those that will join it.
     if (this.state === 'new' && this.peers.size === 0) this.setState(this, 'returning');
     const holders = this.holdersOf(count.key);
     // A test whose network stands still may go on with any replica.
     const { isNetworkPaused } = this.internals;
+    const isUrgent = hit !== undefined && (count.size + URGENT_HITS > count.limit || isNetworkPaused);
     for (const peer of isNetworkPaused ? this.peers.values() : holders) {
       if (!(peer instanceof Peer) || !isStaying(peer.state)) continue;
       const from = count.holders?.includes(peer) ? hit : BEFORE_ALL_HITS;
       // A link that is slower than the flow of new callers gets only some of them.
-      if (from !== undefined && peer.unsent.size <= 2 * this.table.counts.size) peer.copy(count, from);
-      if (hit !== undefined && (count.blockEnd > 0 || isNetworkPaused)) void peer.call(['sync']);
+      if (from !== undefined && peer.unsent.size <= 2 * this.table.counts.size) peer.copy(count, from, isUrgent);
     }
     count.holders = holders;
   }

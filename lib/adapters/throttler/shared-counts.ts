@@ -1,7 +1,7 @@
 import type { GwyhNode, NodeId, RequestHandler } from '../../index.js';
 import { STATUS_NAMESPACE } from '../../shared/index.js';
-import { AFTER_ALL_HITS, type Attempt, type Verdict } from './count.js';
-import { type Answer, type Call, sleep } from './peer.js';
+import { type Attempt, type Verdict } from './count.js';
+import { type Answer, type Call, MAX_WAIT_MS, sleep } from './peer.js';
 import { COPIES, isSilent, Replicas } from './replicas.js';
 
 /** Replicas whose views differ pass a request on at most this often. The pauses in between add up to about 100 ms. */
@@ -63,6 +63,8 @@ export class SharedCounts {
     // If its sender still waits, it asks again.
     if (age === Infinity) return replicas.node.id;
     const [, key, [id, ttl, ...rest], skipped] = call;
+    // A `rejoin` may follow this call in the socket. The copy would then have decided meanwhile.
+    if (age > MAX_WAIT_MS / 2) await replicas.internals.whenInputHandled(true);
     if (replicas.takeover !== undefined) await replicas.takeover;
     // A hit that a pause has held up expires as it would have.
     return replicas.deciderOf(key, skipped)?.id ?? this.decide(key, [id, ttl - Math.max(age, 0), ...rest], from);
@@ -73,7 +75,7 @@ export class SharedCounts {
       const [verdict, hit] = count.decide(attempt, now);
       if (hit !== undefined) this.replicas.share(count, hit);
       // The reply carries the block without its hits, so that the asker refuses this caller by itself.
-      if (count.blockEnd > 0 && asker !== undefined) this.replicas.peers.get(asker)?.copy(count, AFTER_ALL_HITS);
+      if (count.blockEnd > 0 && asker !== undefined) this.replicas.peers.get(asker)?.copy(count, [Infinity, 0]);
       return verdict;
     });
   }

@@ -186,7 +186,7 @@ describe.each([500, 3_000, 60_000])('a replica that is frozen for %d ms', ms => 
 it('a burst that waits for a frozen replica gets exactly the rest of its limit', async () => {
   const replicas = await ThrottledReplicas.start(6);
   await replicas.burst(4, [0], callers('caller'));
-  await replicas.pass(200);
+  await replicas.network.run(3);
   replicas.instances[5].stall();
   const start = replicas.network.now();
   expect(await replicas.burst(50, [0, 1, 2, 3, 4], callers('caller'))).toEqual(each(6));
