@@ -38,17 +38,15 @@ function startTraffic(replicas, serving: number[]) {
 
 it.each([3, 24])('a request costs at most eight datagrams among %d replicas', async size => {
   const replicas = await ThrottledReplicas.start(size);
-  const { network } = replicas;
   const all = runningOf(replicas);
   await replicas.pass(20_000);
   expect(await replicas.burst(200, all, callers('burst'))).toEqual(each(10));
-  async function datagramsOf(step) {
-    const { sent } = network.counts;
-    for (let i = 0; i < 110; i++) await step(i).then(() => replicas.pass(150));
-    return network.counts.sent - sent;
-  }
-  const idle = await datagramsOf(async () => {});
-  const busy = await datagramsOf(i => replicas.admitted(1, [i % size], `caller ${i % 10}`));
+  const datagramsOfSteps = step =>
+    datagramsOf(replicas, async () => {
+      for (let i = 0; i < 110; i++) await step(i).then(() => replicas.pass(150));
+    });
+  const idle = await datagramsOfSteps(async () => {});
+  const busy = await datagramsOfSteps(i => replicas.admitted(1, [i % size], `caller ${i % 10}`));
   expect((busy - idle) / 110).toBeLessThanOrEqual(8);
 });
 
@@ -217,24 +215,24 @@ it('a reset ends although a replica computes for 1.2 s in each turn', async () =
   expect(network.now() - start).toBeLessThan(5_000);
 });
 
+/** The first half of the replicas is in one zone. */
+async function startZones(size: number, roundTripMs: number) {
+  const replicas = await ThrottledReplicas.start(size);
+  const west = new Set(replicas.instances.slice(0, size / 2).map(({ host }) => host));
+  replicas.network.conditions = (from, to) => ({
+    latencyMs: west.has(from.address) === west.has(to.address) ? 0.25 : roundTripMs / 2,
+  });
+  await replicas.pass(10_000);
+  return replicas;
+}
+
+async function datagramsOf({ network }, step) {
+  const { sent } = network.counts;
+  await step();
+  return network.counts.sent - sent;
+}
+
 describe('two zones', () => {
-  /** The first half of the replicas is in one zone. */
-  async function startZones(size: number, roundTripMs: number) {
-    const replicas = await ThrottledReplicas.start(size);
-    const west = new Set(replicas.instances.slice(0, size / 2).map(({ host }) => host));
-    replicas.network.conditions = (from, to) => ({
-      latencyMs: west.has(from.address) === west.has(to.address) ? 0.25 : roundTripMs / 2,
-    });
-    await replicas.pass(10_000);
-    return replicas;
-  }
-
-  async function datagramsOf({ network }, step) {
-    const { sent } = network.counts;
-    await step();
-    return network.counts.sent - sent;
-  }
-
   it('with a round trip of 80 ms share one limit, at a cost that does not grow with the hits', async () => {
     const replicas = await startZones(6, 80);
     const all = runningOf(replicas);
