@@ -47,7 +47,7 @@ describe('a first join', () => {
     expect(await cluster.until(() => late.node.members().length === 0)).toBe(true);
     cluster.network.heal();
     await cluster.converge();
-    expect(late.warnings.filter(line => line.startsWith('Missed'))).toEqual([expect.stringContaining('for 12 s')]);
+    expect(late.warnings.filter(line => line.startsWith('Missed'))).toEqual([expect.stringContaining('took 12 s')]);
   });
 
   it.each([

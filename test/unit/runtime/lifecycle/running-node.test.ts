@@ -139,7 +139,7 @@ it('a closed node has no timer left', async () => {
 async function startOnDefaultNetwork(options, others) {
   const prepared = cluster.prepare(options);
   for (const [name, method] of Object.entries(prepared.instance.network))
-    vi.spyOn(udpNetwork, name).mockImplementation(method);
+    if (typeof method === 'function') vi.spyOn(udpNetwork, name).mockImplementation(method);
   await start(
     { ...prepared.options, network: udpNetwork },
     others.map(each => ({ peers: [prepared.options.bind], ...each })),
