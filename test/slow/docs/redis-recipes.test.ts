@@ -1,10 +1,15 @@
 // The recipes' behaviour over days and deploys, in virtual time. Their SQL runs in the integration tests.
 import 'reflect-metadata';
+import { promisify } from 'node:util';
+import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Logger } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ScheduleModule } from '@nestjs/schedule';
+import { MemoryStore } from 'express-session';
+import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { GwyhCache } from '../../../lib/cache/index.js';
+import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhNode } from '../../../lib/index.js';
 import { createAppCluster, separate, settle, startApp } from '../../simulation/delivery/applications.js';
 import { moduleOf } from '../../unit/nest/applications.js';
 import { importExamples } from './import-examples.js';
@@ -12,7 +17,7 @@ import { importExamples } from './import-examples.js';
 const PAGE = 'docs/guides/redis.md';
 const DAY = 86_400_000;
 
-const { RevokedTokens, tablePeers } = await importExamples(PAGE);
+const { CACHE_MIRROR, mirrorCache, mirrorSessions, RevokedTokens, tablePeers } = await importExamples(PAGE);
 
 afterEach(() => {
   vi.useRealTimers();
@@ -107,5 +112,67 @@ describe('tablePeers', () => {
     const peers = tablePeers(slow, '10.7.0.1:6969');
     await Promise.all([peers(), peers.onModuleDestroy()]);
     expect(await peers()).toEqual([]);
+  });
+});
+
+describe('in the switch', () => {
+  /** Step 1 reads from Redis, for which a Keyv in memory stands in, and step 3 from the shared store. */
+  async function startBothVersions() {
+    const cluster = createAppCluster();
+    const redis = new Keyv();
+    const start = async (createStore, createMirror) => {
+      const useFactory = node => ({ stores: [createStore(node)], ttl: 60_000 });
+      const imports = [CacheModule.registerAsync({ inject: [GwyhNode], useFactory })];
+      const providers = [mirrorCache(createMirror, 60_000)];
+      const { app } = await settle(cluster, startApp(cluster, 'shop', [], { imports, providers }));
+      return { cache: app.get(CACHE_MANAGER), mirror: app.get(CACHE_MIRROR) };
+    };
+    const before = await start(
+      () => redis,
+      node => new Keyv(new GwyhKeyvStore(node)),
+    );
+    const after = await start(
+      node => new GwyhKeyvStore(node),
+      () => redis,
+    );
+    await cluster.pass(10_000);
+    return { redis, before, after, run: promise => settle(cluster, promise) };
+  }
+
+  it.each([
+    ['before', 'after'],
+    ['after', 'before'],
+  ])('the writes of the version %s reach the version %s', async (writer, reader) => {
+    const { run, [writer]: from, [reader]: to } = await startBothVersions();
+    const read = () => run(to.cache.mget(['a', 'b', 'c', 'd']));
+    await run(from.cache.set('a', 1));
+    await run(from.cache.mset(['b', 'c', 'd'].map(key => ({ key, value: key }))));
+    expect(await read()).toEqual([1, 'b', 'c', 'd']);
+
+    await run(from.cache.del('a'));
+    await run(from.cache.mdel(['b', 'c']));
+    expect(await read()).toEqual([undefined, undefined, undefined, 'd']);
+
+    await run(from.cache.clear());
+    expect(await run(to.cache.get('d'))).toBeUndefined();
+  });
+
+  it('a key that only Redis has lost is not read from the mirror', async () => {
+    const { redis, before, run } = await startBothVersions();
+    await run(before.cache.set('price', 4));
+    await redis.delete('price');
+    expect(await run(before.cache.get('price'))).toBeUndefined();
+  });
+
+  it('a login and a logout reach both session stores', async () => {
+    const stores = [new MemoryStore(), new MemoryStore()];
+    const call = (store, method, ...args) => promisify(store[method]).call(store, 'id', ...args);
+    const users = () => Promise.all(stores.map(async store => (await call(store, 'get'))?.user));
+    mirrorSessions(...stores);
+
+    await call(stores[0], 'set', { cookie: {}, user: 'ada' });
+    expect(await users()).toEqual(['ada', 'ada']);
+    await call(stores[0], 'destroy');
+    expect(await users()).toEqual([undefined, undefined]);
   });
 });
