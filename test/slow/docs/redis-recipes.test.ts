@@ -1,5 +1,6 @@
 // The recipes' behaviour over days and deploys, in virtual time. Their SQL runs in the integration tests.
 import 'reflect-metadata';
+import { createRequire } from 'node:module';
 import { promisify } from 'node:util';
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Logger } from '@nestjs/common';
@@ -48,6 +49,21 @@ it.each([
   await vi.advanceTimersByTimeAsync(ms);
   await Promise.all(apps.map(app => app.close()));
   expect(log).toHaveBeenCalledTimes(ticks);
+});
+
+it('a tick that is due while the scheduler starts runs too', async () => {
+  const { Reports } = await importExamples(PAGE);
+  const [DurableValues] = Reflect.getMetadata('design:paramtypes', Reports);
+  const log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  vi.spyOn(console, 'warn').mockImplementation(() => {});
+  const { CronTime } = createRequire(import.meta.resolve('@nestjs/schedule'))('cron');
+  vi.spyOn(CronTime.prototype, 'getTimeout').mockReturnValueOnce(-10);
+  const providers = [Reports, { provide: DurableValues, useValue: { setIfAbsent: async () => true } }];
+  const module = moduleOf({ imports: [ScheduleModule.forRoot()], providers });
+
+  const app = await NestFactory.createApplicationContext(module, { logger: false });
+  await app.close();
+  expect(log).toHaveBeenCalledOnce();
 });
 
 it('a logout takes at most a second while a replica is cut off, and holds there once it is back', async () => {
