@@ -131,30 +131,32 @@ describe('tablePeers', () => {
   });
 });
 
-describe('in the switch', () => {
-  /** Step 1 reads from Redis, for which a Keyv in memory stands in, and step 3 from the shared store. */
-  async function startBothVersions() {
-    const cluster = createAppCluster();
-    const redis = new Keyv();
-    const start = async (createStore, createMirror) => {
-      const useFactory = node => ({ stores: [createStore(node)], ttl: 60_000 });
-      const imports = [CacheModule.registerAsync({ inject: [GwyhNode], useFactory })];
-      const providers = [mirrorCache(createMirror, 60_000)];
-      const { app } = await settle(cluster, startApp(cluster, 'shop', [], { imports, providers }));
-      return { cache: app.get(CACHE_MANAGER), mirror: app.get(CACHE_MIRROR) };
-    };
-    const before = await start(
-      () => redis,
-      node => new Keyv(new GwyhKeyvStore(node)),
-    );
-    const after = await start(
-      node => new GwyhKeyvStore(node),
-      () => redis,
-    );
-    await cluster.pass(10_000);
-    return { redis, before, after, run: promise => settle(cluster, promise) };
-  }
+/** Step 1 reads from Redis, for which a Keyv in memory stands in, and step 3 from the shared store. */
+async function startBothVersions() {
+  const cluster = createAppCluster();
+  const redis = new Keyv();
+  const start = async (createStore, createMirror) => {
+    const useFactory = node => ({ stores: [createStore(node)], ttl: 60_000 });
+    const imports = [CacheModule.registerAsync({ inject: [GwyhNode], useFactory })];
+    const providers = [mirrorCache(createMirror, 60_000)];
+    const { app } = await settle(cluster, startApp(cluster, 'shop', [], { imports, providers }));
+    return { cache: app.get(CACHE_MANAGER), mirror: app.get(CACHE_MIRROR) };
+  };
+  const before = await start(
+    () => redis,
+    node => new Keyv(new GwyhKeyvStore(node)),
+  );
+  const after = await start(
+    node => new GwyhKeyvStore(node),
+    () => redis,
+  );
+  await cluster.pass(10_000);
+  return { redis, before, after, run: promise => settle(cluster, promise) };
+}
 
+const call = (store, method, ...args) => promisify(store[method]).call(store, 'id', ...args);
+
+describe('in the switch', () => {
   it.each([
     ['before', 'after'],
     ['after', 'before'],
@@ -182,7 +184,6 @@ describe('in the switch', () => {
 
   it('a login and a logout reach both session stores', async () => {
     const stores = [new MemoryStore(), new MemoryStore()];
-    const call = (store, method, ...args) => promisify(store[method]).call(store, 'id', ...args);
     const users = () => Promise.all(stores.map(async store => (await call(store, 'get'))?.user));
     mirrorSessions(...stores);
 
