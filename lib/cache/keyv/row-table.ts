@@ -82,13 +82,18 @@ export class RowTable {
   floor = 0;
   /** Evicted in the order of its writes, so that all replicas lose the same. */
   private readonly state: Shelf;
-  /** Loaded values and tombstones. They go first, the least recently used before the others. */
+  /** Loaded values. They go first, the least recently used before the others. */
   private readonly expendable: Shelf;
+  /** They share the room that state leaves with loaded values, which must not bring a deleted key back. */
+  private readonly tombstones: Shelf;
+  private readonly shelves: readonly Shelf[];
   private readonly clears = new Map<string, Row>();
 
   constructor(private readonly host: TableHost) {
     this.state = new Shelf(host, row => this.expire(row));
     this.expendable = new Shelf(host, row => this.expire(row));
+    this.tombstones = new Shelf(host, row => this.expire(row));
+    this.shelves = [this.tombstones, this.expendable, this.state];
   }
 
   get size(): number {
@@ -96,20 +101,20 @@ export class RowTable {
   }
 
   get bytes(): number {
-    return this.state.heldBytes + this.expendable.heldBytes;
+    return this.state.heldBytes + this.expendable.heldBytes + this.tombstones.heldBytes;
   }
 
   /** Also marks the row as recently used. */
   get(id: string): Row | undefined {
-    return this.state.peek(id) ?? this.expendable.get(id);
+    return this.state.peek(id) ?? this.expendable.get(id) ?? this.tombstones.peek(id);
   }
 
   peek(id: string): HeldRow | undefined {
-    return this.state.peek(id) ?? this.expendable.peek(id);
+    return this.state.peek(id) ?? this.expendable.peek(id) ?? this.tombstones.peek(id);
   }
 
   hasTag(tag: string): boolean {
-    return this.state.hasTag(tag) || this.expendable.hasTag(tag);
+    return this.shelves.some(shelf => shelf.hasTag(tag));
   }
 
   /** The stamp for a fill: that of the key's last write, or a higher one that is as good. */
@@ -144,15 +149,13 @@ export class RowTable {
 
   forget({ id, stamp }: Pick<Row, 'id' | 'stamp'>): void {
     this.floor = Math.max(this.floor, stamp);
-    this.state.delete(id);
-    this.expendable.delete(id);
+    for (const shelf of this.shelves) shelf.delete(id);
   }
 
   /** The caller may pause. A row that changes meanwhile may be left out. */
   *rows(): Generator<Row> {
     yield* this.clears.values();
-    yield* this.expendable.list();
-    yield* this.state.list();
+    for (const shelf of this.shelves) yield* shelf.list();
   }
 
   loadedRows(): Row[] {
@@ -171,8 +174,8 @@ export class RowTable {
 
   private put(row: Row): void {
     const now = Date.now();
-    const [shelf, other] = row.kind === 'state' ? [this.state, this.expendable] : [this.expendable, this.state];
-    other.delete(row.id);
+    const shelf = row.kind === 'state' ? this.state : row.kind === 'loaded' ? this.expendable : this.tombstones;
+    for (const other of this.shelves) if (other !== shelf) other.delete(row.id);
     shelf.set(row.id, {
       ...row,
       releaseAt: releaseTime(now, row.kind === 'deleted' ? now + MIN_MEMORY_MS : row.expiresAt),
@@ -189,7 +192,7 @@ export class RowTable {
   private clear(clear: Row): boolean {
     if (clear.stamp === this.clears.get(clear.id)?.stamp) return false;
     this.clears.set(clear.id, clear);
-    for (const shelf of [this.state, this.expendable]) {
+    for (const shelf of this.shelves) {
       const mayHaveNewer = this.clock.last > clear.stamp;
       const rows = mayHaveNewer ? shelf.select({ kind: 'tag', id: clear.id }).map(id => shelf.peek(id)!) : [];
       shelf.dropTags([clear.id]);
@@ -200,11 +203,9 @@ export class RowTable {
 
   private makeRoom(): void {
     const isFull = (): boolean => this.size > this.maxEntries || this.bytes > this.maxBytes;
-    for (const shelf of [this.state, this.expendable]) if (isFull()) shelf.releaseDropped(Infinity);
+    for (const shelf of this.shelves) if (isFull()) shelf.releaseDropped(Infinity);
     while (isFull()) {
-      // A tombstone takes memory, but is no entry.
-      const canSpare = this.bytes > this.maxBytes ? this.expendable.size > 0 : this.expendable.values > 0;
-      const shelf = canSpare ? this.expendable : this.state;
+      const shelf = this.nextToShrink();
       const [id] = shelf.oldestIds();
       const row = shelf.peek(id!)!;
       this.forget(row);
@@ -212,5 +213,13 @@ export class RowTable {
       this.evictions++;
       this.host.onEvicted(row);
     }
+  }
+
+  private nextToShrink(): Shelf {
+    const { state, expendable, tombstones } = this;
+    // A tombstone takes memory, but is no entry.
+    if (this.bytes <= this.maxBytes) return expendable.values > 0 ? expendable : state;
+    if (tombstones.heldBytes > expendable.heldBytes) return tombstones;
+    return expendable.size > 0 ? expendable : state;
   }
 }

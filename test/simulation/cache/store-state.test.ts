@@ -83,29 +83,17 @@ it.each(['del', 'clear'])("another service's %s() removes state although its clo
   expect(await readAll(replicas, 'k')).toEqual([undefined, undefined]);
 });
 
-it('pages do not evict a deletion during a partition', async () => {
+it.each([0, 20])('a deploy and %i pages during a partition do not bring a deleted key back', async pages => {
   const cluster = createStoreCluster();
-  const [a, apart] = await cluster.startReplicas(2, { store: { maxBytes: 100_000 } });
-  await a.call(cache => cache.set('session', 'ann'));
-  cluster.isolate(apart.node);
-  await cluster.pass(20_000, 50);
-  await a.call(cache => cache.del('session'));
-  for (let i = 0; i < 20; i++) await a.call(cache => cache.wrap(`page:${i}`, () => 'x'.repeat(10_000)));
-  await cluster.pass(900_000, 500);
-  cluster.network.heal();
-  await cluster.pass(40_000, 50);
-  expect(await readAll([a, apart], 'session')).toEqual([undefined, undefined]);
-});
-
-it('a deploy during a partition does not bring a deleted key back', async () => {
-  const cluster = createStoreCluster();
-  const [a, apart] = await cluster.startReplicas(2);
+  const [a, b, apart] = await cluster.startReplicas(3, { store: { maxBytes: 100_000 } });
   await a.call(cache => cache.set('session', 'ann'));
   cluster.isolate(apart.node);
   await cluster.pass(30_000, 50);
   await a.call(cache => cache.del('session'));
+  for (let i = 0; i < pages; i++) await a.call(cache => cache.wrap(`page:${i}`, () => 'x'.repeat(10_000)));
+  await cluster.pass(20_000, 500);
   const next = await cluster.startReplica();
-  a.close();
+  for (const old of [a, b]) old.close();
   await cluster.pass(180_000, 500);
   cluster.network.heal();
   await cluster.start({ service: 'seed', peers: [next, apart].map(({ host }) => `${host}:6969`) });
