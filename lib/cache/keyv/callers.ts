@@ -10,6 +10,9 @@ const CACHE_MANAGER_FILE = /node_modules[/\\]cache-manager[/\\]/;
 /** A framework's functions await all jobs alike. */
 const LIBRARY_FILE = /^node:|node_modules/;
 
+/** The classes whose `intercept()` is that of `CacheInterceptor`. */
+const interceptorNames = new Set(['CacheInterceptor']);
+
 /** Who has missed a key. A `set()` by the first two stores a value that they can load again. */
 export type Reader = 'wrap' | 'interceptor' | 'application';
 
@@ -26,16 +29,27 @@ export function captureCallers(reach: keyof typeof FRAMES): NodeJS.CallSite[] {
   return Array.isArray(sites) ? sites : [];
 }
 
+/** In a bundle, no file shows where a method comes from, and a class may have any name. */
+export function learnInterceptors(interceptors: readonly { intercept: unknown }[]): void {
+  for (const [name, namesakes] of Map.groupBy(interceptors, each => each.constructor.name)) {
+    if (namesakes.every(({ intercept }) => String(intercept).includes('setHeadersWhenHttp')))
+      interceptorNames.add(name);
+  }
+}
+
 /** @param isRaw whether the store itself was asked for a value with its expiry, as only `wrap()` and `ttl()` do. */
 export function findReader(callers: readonly NodeJS.CallSite[], isRaw: boolean): Reader {
   const sites = callers.slice(0, FRAMES.libraries);
   const names = sites.map(site => site.getFunctionName());
+  // A minifier renames functions, but not the properties that hold them.
+  const isNamed = (index: number, name: string): boolean =>
+    names[index] === name || sites[index]?.getMethodName() === name;
   if (isRaw || sites.some((site, i) => names[i] === 'getRaw' && site.getTypeName() === 'Keyv'))
-    return names.includes('ttl') ? 'application' : 'wrap';
+    return sites.some((_site, i) => isNamed(i, 'ttl')) ? 'application' : 'wrap';
   const index = names.indexOf('intercept');
-  if (index === -1 || names[index - 1] !== 'get') return 'application';
+  if (index === -1 || !isNamed(index - 1, 'get')) return 'application';
   const site = sites[index]!;
-  const isInterceptor = site.getTypeName() === 'CacheInterceptor' || CACHE_MODULE_FILE.test(site.getFileName() ?? '');
+  const isInterceptor = interceptorNames.has(site.getTypeName()!) || CACHE_MODULE_FILE.test(site.getFileName() ?? '');
   return isInterceptor ? 'interceptor' : 'application';
 }
 

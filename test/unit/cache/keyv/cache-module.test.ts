@@ -5,7 +5,7 @@ import { Test } from '@nestjs/testing';
 import { Exclude, instanceToPlain } from 'class-transformer';
 import { Keyv } from 'keyv';
 import { Keyv as Keyv5 } from 'keyv-5';
-import { Subject } from 'rxjs';
+import { of, Subject, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../../lib/index.js';
@@ -113,7 +113,20 @@ it('a testing module that is only compiled reads what it has written', async () 
   ]);
 });
 
-async function listen(storeOptions = {}) {
+/** Its method comes from no file of a package, and its class has a name that says nothing. */
+function bundledInterceptor() {
+  class Xe extends CacheInterceptor {
+    override async intercept(context, next) {
+      const key = await this.trackBy(context);
+      const value = await this.cacheManager.get(key);
+      this.setHeadersWhenHttp(context, value);
+      return value ? of(value) : next.handle().pipe(tap(page => void this.cacheManager.set(key, page)));
+    }
+  }
+  return Xe;
+}
+
+async function listen(storeOptions = {}, interceptor = CacheInterceptor) {
   const source = new Subject();
   let loads = 0;
   @Controller()
@@ -121,7 +134,7 @@ async function listen(storeOptions = {}) {
     constructor(@Inject(CACHE_MANAGER) private readonly cache) {}
 
     @Get('page/:id')
-    @UseInterceptors(CacheInterceptor)
+    @UseInterceptors(interceptor)
     page(@Param('id') id) {
       loads++;
       return id === 'slow' ? source : { id };
@@ -140,6 +153,24 @@ async function listen(storeOptions = {}) {
   const get = async (index, path) => (await fetch(`${await cluster.apps[index].getUrl()}/${path}`)).text();
   return { cluster, source, get, loads: () => loads, cache: cluster.apps[1].get(CACHE_MANAGER) };
 }
+
+describe('a minified bundle', () => {
+  it('keeps the pages of a subclass of CacheInterceptor apart from state', async () => {
+    const { cache, get } = await listen({ maxEntries: 3 }, bundledInterceptor());
+    await cache.set('revoked', true);
+    for (let id = 0; id < 5; id++) await get(1, `page/${id}`);
+    expect([await cache.get('/page/4'), await cache.get('revoked')]).toEqual([{ id: '4' }, true]);
+  });
+
+  it('keeps a value as state that is set after ttl()', async () => {
+    const { a } = await start(importsOf(undefined, {}, { maxEntries: 3 }));
+    const t = key => a.stores[0].getRaw(key);
+    await { ttl: t }.ttl('attempts');
+    await a.set('attempts', 1);
+    for (let i = 0; i < 5; i++) await a.wrap(`${i}`, () => i);
+    expect(await a.get('attempts')).toBe(1);
+  });
+});
 
 describe('routes', () => {
   it('with CacheInterceptor run once for all replicas, and their pages evict no state', async () => {
