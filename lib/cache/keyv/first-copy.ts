@@ -46,6 +46,8 @@ async function search(node: GwyhNode, sync: Sync, replicas: ReplicaSet): Promise
   const countReplies = (): number => copies.values().reduce((sum, { replies }) => sum + replies, 0);
   let isCopied = false;
   let silentMs = 0;
+  // The node's own wait for its seeds runs on while the process computes.
+  let listensUntil = -Infinity;
   while (node.isRunning && silentMs < SEARCH_MS && node.clock.now() < deadline) {
     if (isCopied) {
       // Each replica must know this one before it serves, or their writes would not wait for it.
@@ -63,10 +65,12 @@ async function search(node: GwyhNode, sync: Sync, replicas: ReplicaSet): Promise
       });
       silentMs = 0;
     }
-    if (copies.size === 0 && sync.meetings.size === 0 && !expectsMembers(node)) return 'first';
     const before = { at: node.clock.now(), replies: countReplies() };
+    if (copies.size + sync.meetings.size === 0 && before.at >= listensUntil && !expectsMembers(node)) return 'first';
     await pause(node, POLL_MS);
-    silentMs = countReplies() > before.replies ? 0 : silentMs + Math.min(node.clock.now() - before.at, MAX_POLL_MS);
+    const pollMs = node.clock.now() - before.at;
+    if (pollMs >= SILENCE_MS) listensUntil = node.clock.now() + SEARCH_MS / 2;
+    silentMs = countReplies() > before.replies ? 0 : silentMs + Math.min(pollMs, MAX_POLL_MS);
   }
   return 'overdue';
 }
