@@ -22,6 +22,8 @@ export interface Miss {
   /** The flow's miss before it. */
   readonly previous: Miss | undefined;
   readonly depth: number;
+  /** Outside a handler, at least the ids of the misses up to this one. A call for another key need not walk them. */
+  readonly ids: Set<string> | undefined;
   /** The functions that have awaited the read, and so do not inherit its flow. */
   readonly awaitedBy: readonly string[];
   isOpen: boolean;
@@ -66,7 +68,7 @@ export class Misses {
     const callers = captureCallers(isInHandler ? 'libraries' : 'application');
     let previous = isInHandler ? flow.get(id) : flow;
     while (previous?.isOpen === false) previous = previous.previous;
-    if (previous?.depth === MAX_MISSES) previous = undefined;
+    if (previous?.depth === MAX_MISSES || previous?.ids?.size === MAX_MISSES_PER_HANDLER) previous = undefined;
     const reader = findReader(callers, isRaw);
     const miss: Miss = {
       owner: this,
@@ -75,6 +77,7 @@ export class Misses {
       ...this.now(),
       previous,
       depth: (previous?.depth ?? 0) + 1,
+      ids: isInHandler ? undefined : (previous?.ids ?? new Set<string>()).add(id),
       awaitedBy: isInHandler ? [] : nameAwaiters(callers, reader),
       isOpen: true,
     };
@@ -132,6 +135,7 @@ export class Misses {
 function openMissesOfFlow(id: string | undefined): Miss[] {
   const flow = flows.getStore();
   const misses: Miss[] = [];
+  if (id !== undefined && !(flow instanceof Map) && !flow?.ids?.has(id)) return misses;
   const lasts = flow instanceof Map ? (id === undefined ? flow.values() : [flow.get(id)]) : [flow];
   for (const last of lasts) {
     for (let miss = last; miss !== undefined; miss = miss.previous)
