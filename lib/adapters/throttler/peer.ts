@@ -1,4 +1,4 @@
-import type { GwyhNode, NodeId } from '../../index.js';
+import type { GwyhNode, IncomingRequest, NodeId } from '../../index.js';
 import { hashOf } from '../../runtime/internal.js';
 import { STATUS_NAMESPACE } from '../../shared/index.js';
 import { type Attempt, type Count, type Hit, isBefore, type Update, type Verdict } from './count.js';
@@ -81,6 +81,8 @@ export class Peer {
   stateVersion = -1;
   /** Whether it has kept a request waiting, and has not answered in time since. */
   isSilent = false;
+  /** Its zone, if its last message shows a round trip that no request would wait for. */
+  farZone: string | undefined;
   /** The first hit of each count that it has not been sent. */
   readonly unsent = new Map<Count, Hit>();
   /** How far its clock is ahead at least. Without that, hits that a pause has held up would count as new. */
@@ -132,9 +134,9 @@ export class Peer {
   }
 
   /** Answers a request. `answer` gets its age, ms. */
-  async serve(payload: Uint8Array, answer: (call: Call, age: number) => Promise<Answer>): Promise<Uint8Array> {
+  async serve(request: IncomingRequest, answer: (call: Call, age: number) => Promise<Answer>): Promise<Uint8Array> {
     // A clock that has stood still makes a message seem old. Its sender repeats it with a new offset.
-    const { age, items } = this.receive<Call>(payload, TIMEOUT_MS / 2);
+    const { age, items } = this.receive<Call>(request.payload, request.from.zone, TIMEOUT_MS / 2);
     const answers = await Promise.all(items.map(call => answer(call, age)));
     return age === Infinity ? this.encode([], answers, NaN) : this.encode(this.takePage(), answers);
   }
@@ -167,7 +169,7 @@ export class Peer {
     const hadMore = this.unsent.size > 0 || this.own.unbalanced !== undefined;
     // The node's own warnings report a member that is lost.
     const reply = await table.node.request(`${name}:sync`, this.encode(page, calls), options).catch(() => undefined);
-    const received = reply && this.receive<Answer>(reply.payload, Infinity);
+    const received = reply && this.receive<Answer>(reply.payload, reply.member.zone, Infinity);
     if (received === undefined || (received.age === Infinity && isRepeat)) {
       if (!this.isRemoved) this.own.replace(this);
       return { age: Infinity, hasMore: false, items: [] };
@@ -198,13 +200,14 @@ export class Peer {
     return Buffer.from(JSON.stringify([table.now, Math.floor(table.now + offsetMs), ...status, page, items]));
   }
 
-  private receive<Item>(payload: Uint8Array, maxAge: number): Received<Item> {
+  private receive<Item>(payload: Uint8Array, zone: string, maxAge: number): Received<Item> {
     const json = Buffer.from(payload).toString();
     const [clock, sentAt, state, version, hasMore, updates, items] = JSON.parse(json) as Message<Item>;
     const { now } = this.own.table;
     // The quickest recent message is the best measure. Its sender's clock may run 1 % slower than this one.
     this.offset = { ms: Math.max(clock - now, this.offset.ms - (now - this.offset.at) / 100), at: now };
     if (sentAt === null || now - sentAt > maxAge) return { age: Infinity, hasMore, items };
+    this.farZone = now - sentAt > MAX_WAIT_MS ? zone : undefined;
     const shift = Math.min(now, sentAt) - clock;
     for (const update of updates) this.own.table.update(update[0], count => count.merge(update, shift, now));
     if (version > this.stateVersion) this.own.setState(this, state, version);

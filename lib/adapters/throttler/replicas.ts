@@ -69,7 +69,7 @@ export class Replicas implements OwnReplica {
   share(count: Count, hit?: Hit): void {
     // A replica that has had nobody to ask knows more than those that will join it.
     if (this.state === 'new' && this.peers.size === 0) this.setState(this, 'returning');
-    const holders = this.holdersOf(count.key);
+    const holders = [...new Set([...this.holdersOf(count.key), ...this.farDecidersOf(count.key)])];
     // A test whose network stands still may go on with any replica.
     const { isNetworkPaused } = this.internals;
     const isUrgent = hit !== undefined && (count.size + URGENT_HITS > count.limit || isNetworkPaused);
@@ -126,6 +126,12 @@ export class Replicas implements OwnReplica {
       if ((holder.state === 'deciding' || holder.state === 'returning') && !isSilent(holder)) copies++;
     }
     return holders;
+  }
+
+  /** A zone that is too far away to wait for has a decider of its own, which needs the hits from here too. */
+  private farDecidersOf(key: string): Peer[] {
+    const far = this.peers.values().filter(({ farZone, state }) => farZone !== undefined && isStaying(state));
+    return Array.from(Map.groupBy(far, ({ farZone }) => farZone).values(), peers => findAffine(peers, key)!);
   }
 
   /** A closing node waits for its open requests, so this leaves no pause between them. */

@@ -16,8 +16,8 @@ export class SharedCounts {
     // Node ids are random, so each replica numbers its hits in a range of its own.
     this.lastHitId = Number.parseInt(node.id.slice(-12), 16);
     this.replicas = new Replicas(node, name);
-    const serve: RequestHandler = ({ from, payload }) =>
-      this.replicas.peerOf(from.id).serve(payload, (call, age) => this.answer(call, age, from.id));
+    const serve: RequestHandler = request =>
+      this.replicas.peerOf(request.from.id).serve(request, (call, age) => this.answer(call, age, request.from.id));
     // A node that drains refuses requests for an advertised name, but a replica works until it leaves.
     this.replicas.internals.serveReserved(name, serve, { namespace: STATUS_NAMESPACE, listWhileDraining: true });
     this.replicas.internals.serveReserved(`${name}:sync`, serve, { namespace: STATUS_NAMESPACE, advertise: false });

@@ -267,6 +267,24 @@ describe('two zones', () => {
   });
 });
 
+it.each([2, 3])('%d regions that are 150 ms apart share the hits of requests in sequence', async regions => {
+  const replicas = await ThrottledReplicas.start(0);
+  const regionOf = ({ address }) => replicas.instances.findIndex(({ host }) => host === address) % regions;
+  replicas.network.conditions = (from, to) => ({ latencyMs: regionOf(from) === regionOf(to) ? 0.25 : 75 });
+  for (let i = 0; i < 3 * regions; i++) await replicas.launch({ zone: `region-${i % regions}` });
+  await replicas.pass(20_000);
+  const admitted = [];
+  for (const caller of callers('caller', 12)) {
+    let total = 0;
+    for (let region = 0; region < regions; region++) {
+      total += await replicas.admitted(8, [region], caller);
+      await replicas.pass(500);
+    }
+    admitted.push(total);
+  }
+  expect(admitted).toEqual(each(10, 12));
+});
+
 it('replicas whose clocks differ by days agree on when a hit expires', async () => {
   const replicas = await ThrottledReplicas.start(0);
   for (const aheadMs of [0, 3e8, 7e8]) {
