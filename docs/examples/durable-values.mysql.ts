@@ -84,8 +84,11 @@ export class DurableValues {
     clearInterval(this.cleanup);
   }
 
-  private deleteExpired() {
-    return this.run('DELETE FROM durable_values WHERE expires_at <= UTC_TIMESTAMP(3)', []);
+  private async deleteExpired() {
+    // One DELETE for all rows would lock the index first, and keep deadlocking with writes, which lock the row first.
+    const isExpired = 'expires_at <= UTC_TIMESTAMP(3)';
+    const rows = await this.run<{ name: Buffer }[]>(`SELECT name FROM durable_values WHERE ${isExpired}`, []);
+    for (const { name } of rows) await this.run(`DELETE FROM durable_values WHERE name = ? AND ${isExpired}`, [name]);
   }
 
   private async run<T = Result>(sql: string, values: unknown[]): Promise<T> {
