@@ -73,7 +73,10 @@ export class Freshness implements GapListener {
     if (since === undefined || !this.hides(since) || this.hidesForLong(since)) return undefined;
     for (const { ageMs } of this.gaps.values()) if (ageMs >= MAX_WAIT_MS && ageMs < SLOW_GAP_MS) return undefined;
     const readSequence = nextSequence();
-    return Promise.all(this.gapsAfter(since).map(gap => gap.wait())).then(() => readSequence);
+    const ended = Promise.all(this.gapsAfter(since).map(gap => gap.wait()));
+    // A test may await a read without running its virtual network.
+    const waited = cacheInternalsOf(this.node).unlessPaused(ended);
+    return waited.then(() => readSequence);
   }
 
   /** When a value must be loaded again because its source may have lagged behind a missing invalidation, or Infinity. */

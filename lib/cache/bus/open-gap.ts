@@ -1,5 +1,4 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { scheduleWaitLimit } from './wait-limit.js';
 import { type Moment, momentOf } from '../base/moment.js';
 
 /** Reads wait until a gap is this old, ms. That covers gossip and a retransmission. Less would cost more loads. */
@@ -29,7 +28,7 @@ export class OpenGap {
   /** Resolves when the gap has ended, or is too old to wait for. */
   wait(): Promise<void> {
     this.waiting ??= new Promise(resolve => {
-      const cancel = scheduleWaitLimit(this.clock, this.first.at + MAX_WAIT_MS, resolve);
+      const cancel = this.clock.schedule(this.first.at + MAX_WAIT_MS, resolve);
       this.endWait = () => {
         cancel();
         resolve();
