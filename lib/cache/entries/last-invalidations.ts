@@ -8,21 +8,14 @@ export class LastInvalidations {
   private readonly keys: ChangeLog<number>;
   private readonly tags: ChangeLog<number>;
   private lastClear = -Infinity;
-  private remembersIds = false;
 
   constructor(maxIds: number) {
     this.keys = new ChangeLog(maxIds, when => when);
     this.tags = new ChangeLog(maxIds, when => when);
   }
 
-  /** Until this is called, each invalidation counts as unknown, so a cache that never asks keeps no ids. */
-  rememberIds(): void {
-    this.remembersIds = true;
-  }
-
   record(invalidation: Invalidation, when: number): void {
     if (invalidation.kind === 'all') this.lastClear = when;
-    else if (!this.remembersIds) this.recordUnknown(when);
     else for (const tag of tagsCoveredBy(invalidation)) this.logOf(tag).set(tag, when);
   }
 
@@ -33,7 +26,6 @@ export class LastInvalidations {
 
   /** The last invalidation that may concern one of the tags. */
   latestOf(tags: readonly string[]): number {
-    this.rememberIds();
     return Math.max(this.latestKnownOf(tags), this.latestUnknownOf(tags));
   }
 

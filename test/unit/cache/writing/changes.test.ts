@@ -152,7 +152,6 @@ describe('the values of a transaction', () => {
     pending.add('/a', { ...entry, bytes: 900 });
     const sizes = { a: 800, b: 300, invalid: 100, c: 100, d: 0 };
     for (const [key, bytes] of Object.entries(sizes)) pending.add(`/${key}`, { ...entry, bytes });
-    partsOf(cache).recent.sequences.rememberIds();
     await cache.invalidate('invalid');
     const held = Object.keys(sizes).map(key => pending.get({ id: `/${key}`, loadId: `/${key}` })?.bytes);
     expect([held, cache.stats().discardedLoads]).toEqual([[800, undefined, undefined, 100, undefined], 2]);
