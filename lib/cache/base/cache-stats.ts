@@ -42,24 +42,12 @@ export interface GwyhCacheStats {
   uncomparedChecks?: number;
 }
 
-export class Counters {
-  hits = 0;
-  staleHits = 0;
-  misses = 0;
-  loads = 0;
-  discardedLoads = 0;
-  loadTimeouts = 0;
-  invalidated = 0;
-  flushes = 0;
-  /** Absent until `distribute` is used. */
-  declare fetches?: number;
-  /** These are absent until `verify` is used. */
-  declare checks?: number;
-  declare findings?: number;
-  declare matchedChecks?: number;
-  declare explainedChecks?: number;
-  declare wrongChecks?: number;
-  declare uncomparedChecks?: number;
+/** The figures that a cache counts itself. `statsOf()` adds the others. */
+export type Counters = Omit<GwyhCacheStats, 'entries' | 'bytes' | 'evictions' | 'crashExpiries' | 'sendErrors'> &
+  Record<'staleHits' | 'loadTimeouts', number>;
+
+export function createCounters(): Counters {
+  return { hits: 0, staleHits: 0, misses: 0, loads: 0, discardedLoads: 0, loadTimeouts: 0, invalidated: 0, flushes: 0 };
 }
 
 export function statsOf(

@@ -1,7 +1,7 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { cacheInternalsOf } from '../../runtime/internal.js';
 import { type KeyvSettings, maxRemembered } from '../base/cache-options.js';
-import { Counters, type GwyhCacheStats, statsOf } from '../base/cache-stats.js';
+import { createCounters, type GwyhCacheStats, statsOf } from '../base/cache-stats.js';
 import { type Invalidation, type MemberId, nameOf, outerPathOf, quoteKey } from '../base/invalidation.js';
 import { momentOf } from '../base/moment.js';
 import { parseId } from '../base/cache-name.js';
@@ -33,7 +33,7 @@ export class SharedRows implements Subscriber, Rows {
   readonly changes: RecentChanges;
   readonly replication: Replication;
   readonly client: BusClient;
-  readonly counters = new Counters();
+  readonly counters = createCounters();
   /** The paths of the namespaces that the stores have used. */
   readonly paths = new Set<string>();
 
