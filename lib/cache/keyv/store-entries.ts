@@ -64,7 +64,7 @@ export class StoreEntries {
     const held = this.shared.find(id);
     const mayMiss = held?.value === undefined || this.shared.isHidden(held);
     const miss = mayMiss ? misses.open(id, isRaw) : undefined;
-    const entry = await this.read(id);
+    const entry = await this.read(id, held);
     if (entry === undefined || !accepts(entry)) {
       counters.misses++;
       if (miss === undefined) misses.open(id, isRaw);
@@ -155,13 +155,18 @@ export class StoreEntries {
     return this.settings.sharedStoreLagMs ?? (this.hasSecondStore === false ? 0 : DEFAULT_SHARED_STORE_LAG_MS);
   }
 
-  /** Each wait is rare. A change that this process makes after the call must not overtake a read that waits for input. */
-  private async read(id: string): Promise<Entry | undefined> {
+  /**
+   * Each wait is rare. A change that this process makes after the call must not overtake a read that waits for input.
+   * @param row what `find()` returns now, if the caller has asked already.
+   */
+  private async read(id: string, row = this.shared.find(id)): Promise<Entry | undefined> {
     const { shared } = this;
     const { replication, client } = shared;
     const catchingUp = replication.whenCurrent();
-    if (catchingUp !== undefined) await catchingUp;
-    let row = shared.find(id);
+    if (catchingUp !== undefined) {
+      await catchingUp;
+      row = shared.find(id);
+    }
     const input = client.whenInputHandled();
     if (input !== undefined) {
       await input;
