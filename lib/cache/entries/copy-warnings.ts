@@ -1,8 +1,8 @@
-import { type Log, LogThrottle, ownValue } from '../../shared/index.js';
+import { type Log, LogThrottle } from '../../shared/index.js';
 import { describeDifference, findDifference, isObject } from '../base/difference.js';
 import { quoteKey } from '../base/invalidation.js';
 import { MAX_PREFIXES, prefixOf } from '../base/key-prefix.js';
-import { classNameOf } from '../values/classes.js';
+import { childrenOf, classNameOf } from '../values/classes.js';
 
 /** How much of a value is examined, so that a large one costs little more than a small one. */
 const MAX_PARTS = 64;
@@ -77,18 +77,10 @@ function findLostClass(value: unknown, copyOfValue: unknown): string | undefined
     if (!isObject(original) || !isObject(copy) || original === copy) continue;
     const name = classNameOf(original);
     if (name !== undefined && classNameOf(copy) === undefined) return name;
-    const copiedParts = firstPartsOf(copy);
-    for (const [place, part] of firstPartsOf(original)) {
+    const copiedParts = childrenOf(copy, MAX_ELEMENTS, MAX_PARTS);
+    for (const [place, part] of childrenOf(original, MAX_ELEMENTS, MAX_PARTS)) {
       if (isObject(part) && pairs.length < MAX_PARTS) pairs.push([part, copiedParts.get(place)]);
     }
   }
   return undefined;
-}
-
-/** Returns properties by name, and elements by position. Runs no getter of a property. */
-function firstPartsOf(object: object): Map<string | number, unknown> {
-  const isCollection = Array.isArray(object) || object instanceof Map || object instanceof Set;
-  if (isCollection) return new Map([...Iterator.from<unknown>(object.values()).take(MAX_ELEMENTS)].entries());
-  const names = ArrayBuffer.isView(object) ? [] : Object.keys(object).slice(0, MAX_PARTS);
-  return new Map(names.map(name => [name, ownValue(object, name)]));
 }

@@ -66,6 +66,15 @@ export function chainOf(object: unknown): object[] {
   }
 }
 
+/** Returns properties by name, and the elements of a collection by position. Runs no getter of a property. */
+export function childrenOf(value: unknown, maxElements = Infinity, maxNames = Infinity): Map<PropertyKey, unknown> {
+  if (!isObject(value) || ArrayBuffer.isView(value)) return new Map();
+  const isCollection = Array.isArray(value) || types.isMap(value) || types.isSet(value);
+  if (isCollection) return new Map([...Iterator.from<unknown>(value).take(maxElements)].entries());
+  const names = Object.keys(value).slice(0, maxNames);
+  return new Map(names.map(name => [name, ownValue(value, name)]));
+}
+
 function withMembers(list: unknown): unknown[] {
   if (!isObject(list) || types.isProxy(list)) return [list];
   if (types.isMap(list) || types.isSet(list)) return [list, ...list.values()];

@@ -2,7 +2,7 @@ import { types } from 'node:util';
 import type { Class } from '../base/cache-options.js';
 import { isObject, quotePath } from '../base/difference.js';
 import { type ClassList, hasHiddenState } from './class-list.js';
-import { isConstant } from './classes.js';
+import { childrenOf, isConstant } from './classes.js';
 
 const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
 const BUILT_INS = new Set(['Object', 'Array', 'Date', 'Map', 'Set', 'RegExp', 'ArrayBuffer']);
@@ -80,10 +80,4 @@ function hasHiddenProperty(object: object): boolean {
     const { enumerable, get } = Object.getOwnPropertyDescriptor(object, name)!;
     return typeof name === 'symbol' || get !== undefined || (!enumerable && name !== builtIn);
   });
-}
-
-function childrenOf(value: unknown): Map<PropertyKey, unknown> {
-  if (!isObject(value) || ArrayBuffer.isView(value)) return new Map();
-  if (Array.isArray(value) || types.isMap(value) || types.isSet(value)) return new Map([...value].entries());
-  return new Map(Object.keys(value).map(name => [name, Object.getOwnPropertyDescriptor(value, name)!.value]));
 }
