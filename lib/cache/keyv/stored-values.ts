@@ -4,7 +4,7 @@ import type { Class } from '../base/cache-options.js';
 import { isObject } from '../base/difference.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
 import { digestOf } from '../base/invalidation.js';
-import { typeOf } from '../values/classes.js';
+import { sourceOf, typeOf } from '../values/classes.js';
 import { classify } from '../values/classify.js';
 import { Snapshot } from '../values/snapshot.js';
 import { type EncodedValue, type Refusal, ValueCodec } from '../values/value-codec.js';
@@ -72,7 +72,7 @@ export class StoredValues {
     const snapshot = typeof value === 'object' ? Snapshot.of(value!) : `it is a ${typeof value}`;
     if (typeof snapshot === 'string') return snapshot;
     const types = [...snapshot.prototypes].map(prototype => (prototype === null ? Object : typeOf(prototype)));
-    const classes = types.filter(type => !DATA_CLASS.test(type?.name ?? ''));
+    const classes = types.filter(type => type === undefined || !isDataClass(type));
     for (const type of classes) if (type !== undefined) this.codec.classes.add(type);
     // Data without classes hides no fields, so it may arrive thawed, or with a prototype that it lacked.
     const data = classes.length === 0 ? this.encodeData(value) : undefined;
@@ -112,6 +112,11 @@ export class StoredValues {
       return undefined;
     }
   }
+}
+
+/** An entity may have the name of a built-in class. */
+function isDataClass(type: Class): boolean {
+  return DATA_CLASS.test(type.name) && !sourceOf(type).startsWith('class');
 }
 
 /** Hashes what Keyv would serialize, as release 0.16.0 does. Undefined if equal texts would not show equal values. */

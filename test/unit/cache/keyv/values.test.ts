@@ -52,6 +52,23 @@ it('a replica misses a class that it does not know, and state with it draws a wa
   expect(await read()).toStrictEqual(Array(2).fill({ account: new Account() }));
 });
 
+const classNamed = (name: string) =>
+  ({
+    [name]: class {
+      hash = 'secret';
+    },
+  })[name];
+
+it.each(['Set', 'User'])('an entity named %s is not taken for a namesake that hides nothing', async name => {
+  const [Entity, Dto] = [classNamed(name), classNamed(name)];
+  Exclude()(Entity.prototype, 'hash');
+  const { replicas, set, read } = await start();
+  await replicas[0].call(cache => cache.set('other', new Dto()));
+  await set(new Entity());
+  await replicas[0].call(cache => cache.set('other', new Dto()));
+  expect(instanceToPlain(await read())).toEqual([{}, undefined]);
+});
+
 it('state with a listed class outlasts a change of its code', async () => {
   const { cluster, set } = await start({ store: { classes: [Account] } });
   await set(new Account());
