@@ -66,8 +66,8 @@ it('a key is loaded once, and a large value travels only to the replicas that re
   for (const size of [10, 100_000]) for (const replica of replicas.slice(0, 2)) await read(replica, size);
   expect(loads).toBe(2);
   expect(replicas.map(({ node }) => node.metrics().bytesReceived > 100_000)).toEqual([false, true, false, false]);
-  const holds = ({ store }) => store.entries.shared.inspect('0:/100000') !== undefined;
-  expect(replicas.map(holds)).toEqual([true, true, false, false]);
+  const held = replicas.map(({ store }) => store.entries.shared.inspect('0:/100000') !== undefined);
+  expect(held).toEqual([true, true, false, false]);
   replicas[0].crash();
   expect([(await read(replicas[2], 100_000)).length, loads]).toEqual([100_000, 3]);
 });
