@@ -9,7 +9,10 @@ import { appDirectory, compile, CURRENT, extractRelease } from '../installations
  * The examples that compile only after a step of docs/upgrading.md, as `{ page, replace, by }`. The step is applied to
  * the page's examples, so that it is tested too.
  */
-const UPGRADE_STEPS = [];
+const UPGRADE_STEPS = [{ page: 'docs/reference/cache.md', replace: 'iterator!(undefined)', by: 'iterator()' }];
+
+/** It imports nothing from this package, and needs pg-boss, which is not installed. */
+const UNRELATED_EXAMPLE = 'mail-queue';
 
 /** The release's own test helpers, which know what counts as an example in its manual. */
 const PAGES = 'test/repository/docs/pages.ts';
@@ -25,7 +28,7 @@ const TSCONFIG = {
 export async function manualExamples() {
   const root = join(appDirectory(CURRENT), 'released-manual');
   await extractRelease(root, ['README.md', 'docs', 'tsconfig.json', PAGES, GENERATED_FILES]);
-  const examples = await readExamples(root);
+  const examples = (await readExamples(root)).filter(({ name }) => name !== UNRELATED_EXAMPLE);
   assert.ok(examples.length > 0, 'the released manual was not read');
   for (const { page, replace, by } of UPGRADE_STEPS) {
     const affected = examples.filter(example => example.page === page && example.source.includes(replace));
