@@ -22,8 +22,8 @@ export interface Miss {
   /** The flow's miss before it. */
   readonly previous: Miss | undefined;
   readonly depth: number;
-  /** Outside a handler, at least the ids of the misses up to this one. A call for another key need not walk them. */
-  readonly ids: Set<string> | undefined;
+  /** Outside a handler, the lowest depth at which each id may be. A job can have thousands of open misses. */
+  readonly depths: Map<string, number> | undefined;
   /** The functions that have awaited the read, and so do not inherit its flow. */
   readonly awaitedBy: readonly string[];
   isOpen: boolean;
@@ -68,7 +68,7 @@ export class Misses {
     const callers = captureCallers(isInHandler ? 'libraries' : 'application');
     let previous = isInHandler ? flow.get(id) : flow;
     while (previous?.isOpen === false) previous = previous.previous;
-    if (previous?.depth === MAX_MISSES || previous?.ids?.size === MAX_MISSES_PER_HANDLER) previous = undefined;
+    if (previous?.depth === MAX_MISSES || previous?.depths?.size === MAX_MISSES_PER_HANDLER) previous = undefined;
     const reader = findReader(callers, isRaw);
     const miss: Miss = {
       owner: this,
@@ -77,10 +77,11 @@ export class Misses {
       ...this.now(),
       previous,
       depth: (previous?.depth ?? 0) + 1,
-      ids: isInHandler ? undefined : (previous?.ids ?? new Set<string>()).add(id),
+      depths: isInHandler ? undefined : (previous?.depths ?? new Map()),
       awaitedBy: isInHandler ? [] : nameAwaiters(callers, reader),
       isOpen: true,
     };
+    miss.depths?.set(id, Math.min(miss.depth, miss.depths.get(id) ?? Infinity));
     if (!isInHandler) flows.enterWith(miss);
     else if (flow.size < MAX_MISSES_PER_HANDLER) flow.set(id, miss);
     // The interceptor stores what an Observable emits, in the context of whatever makes it emit.
@@ -135,10 +136,10 @@ export class Misses {
 function openMissesOfFlow(id: string | undefined): Miss[] {
   const flow = flows.getStore();
   const misses: Miss[] = [];
-  if (id !== undefined && !(flow instanceof Map) && !flow?.ids?.has(id)) return misses;
+  const minDepth = id === undefined || flow instanceof Map ? 0 : (flow?.depths?.get(id) ?? Infinity);
   const lasts = flow instanceof Map ? (id === undefined ? flow.values() : [flow.get(id)]) : [flow];
   for (const last of lasts) {
-    for (let miss = last; miss !== undefined; miss = miss.previous)
+    for (let miss = last; miss !== undefined && miss.depth >= minDepth; miss = miss.previous)
       if (miss.isOpen && miss.id === (id ?? miss.id)) misses.push(miss);
   }
   return misses;
