@@ -14,7 +14,8 @@ export const ANY_TAG = '*';
 /** Replaces more tags than the cache can hold. */
 export const ANYTHING: readonly string[] = [ANY_KEY, ANY_TAG];
 
-const MAX_TAGS = 10_000;
+/** How many tags of its reads a load or a transaction remembers. */
+export const MAX_TAGS = 10_000;
 
 /** The tag of the entries whose loaders have read this key. */
 export function keyTag(id: string): string {

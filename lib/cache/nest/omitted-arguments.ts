@@ -1,6 +1,9 @@
 import { countUndefined } from '../base/name-check.js';
 import type { Call, Method } from './method-decoration.js';
 
+/** How many missing parts a key is given. A loop in it may read on until one is missing. */
+const MAX_FILLED = 500;
+
 /**
  * How many of a key's `undefined` stand for an omitted argument, as in `${filter}` or `${filter?.text}`. None does if the
  * key prints what is missing in another argument or in the provider, since that may be the caller's id.
@@ -21,13 +24,12 @@ function printsMissingField(key: string, keyOf: Method, inputs: unknown[]): bool
   let missing = 0;
   const keyWith = (field: number | 'all') => (value: unknown) => {
     let index = 0;
-    const fill = (): unknown => (++index === field || field === 'all' ? value : undefined);
+    const fill = (): unknown => (++index === field || (field === 'all' && index <= MAX_FILLED) ? value : undefined);
     const other = String(keyOf.call(...(inputs.map(each => each && viewOf(each, fill)) as [object])));
     missing = Math.max(missing, index);
     // Any other change shows only that the key tests the field.
-    return field === 'all' || other.replaceAll('null', 'undefined') === key.replaceAll('null', 'undefined')
-      ? other
-      : key;
+    const differsOnlyInNull = other.replaceAll('null', 'undefined') === key.replaceAll('null', 'undefined');
+    return field === 'all' || differsOnlyInNull ? other : key;
   };
   if (countPrinted(key, keyWith('all')) === 0) return false;
   // The first round fills no field, and counts them.
@@ -64,13 +66,15 @@ function countPrinted(key: string, keyWith: (value: unknown) => unknown): number
       return 0;
     }
   }
-  return countReplaced(null) || countReplaced(standIn(new Set()));
+  return countReplaced(null) || countReplaced(standIn({ printed: new Set(), parts: 0 }));
 }
 
 /** Has every property and method. A part that has been printed once is `null` from then on. */
-function standIn(printed: Set<string>, path = ''): unknown {
-  const partAt = (step: string): unknown => (printed.has(path + step) ? null : standIn(printed, path + step));
+function standIn(seen: { readonly printed: Set<string>; parts: number }, path = ''): unknown {
+  // A chain such as `.parent.parent` ends early, since each call of the method pays for its length.
+  if (++seen.parts > MAX_FILLED || /(\.[^.]+)\1{3}$/.test(path)) return undefined;
+  const partAt = (step: string): unknown => (seen.printed.has(path + step) ? null : standIn(seen, path + step));
   const get = (_: unknown, name: string | symbol): unknown =>
-    name === Symbol.toPrimitive || name === 'toJSON' ? () => printed.add(path).size : partAt(`.${String(name)}`);
+    name === Symbol.toPrimitive || name === 'toJSON' ? () => seen.printed.add(path).size : partAt(`.${String(name)}`);
   return new Proxy(() => partAt('()'), { get });
 }

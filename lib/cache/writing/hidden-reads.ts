@@ -1,10 +1,9 @@
 import { type Log, LogThrottle } from '../../shared/index.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
-import { keyTag, tagsCoveredBy } from '../entries/dependencies.js';
+import { keyTag, MAX_TAGS, tagsCoveredBy } from '../entries/dependencies.js';
 import type { Read } from '../entries/read.js';
 
-const MAX_TAGS = 10_000;
 const MAX_WARNINGS = 10;
 
 /** The hits of a transaction. Its database has not seen those reads, so no lock or isolation level protects them. */

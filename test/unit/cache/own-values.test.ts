@@ -273,6 +273,18 @@ const notCached = cause => [expect.stringMatching(new RegExp(`${cause}.*reason: 
 const either = (first, second) => (first === undefined ? second : first);
 const session = {};
 
+function pathOf(team) {
+  const names = [];
+  for (let each = team; each; each = each.parent) names.push(each.name);
+  return names.join('/');
+}
+
+function partsOf(list) {
+  const parts = [];
+  while (list[parts.length] !== undefined) parts.push(list[parts.length]);
+  return parts.join();
+}
+
 async function startWithKey(keyOf) {
   class Reports {
     request = Object.freeze({ user: {} });
@@ -390,6 +402,8 @@ describe('a key that cannot tell two calls apart', () => {
     },
     (user, isAdmin) => (isAdmin ? 'orders' : `orders:${user.id}`),
     (user, id) => `orders:${either(id, user.id)}`,
+    (user, id) => `orders:${pathOf(user.team)}:${either(id, user.id)}`,
+    (user, team) => `orders:${pathOf(team)}:${user.id}`,
     (user, other) => `orders:${either(other, user).id}:${other?.text}`,
     (user, other) => `orders:${either(other, user.account)?.id}:${user.page ?? 1}`,
     (user, other) => `orders:${other?.role ?? 'guest'}:${other ? other.id : user.id}`,
@@ -421,6 +435,9 @@ describe('a key that cannot tell two calls apart', () => {
     (user, filter) => `orders:${user.sub}:${filter?.page ?? 1}:${filter?.text}:${filter?.color}`,
     (user, filter) => `orders:${filter ? filter.owner : user.sub}:${filter?.text}`,
     (user, filter) => `orders:${either(filter?.owner, user.sub)}:${user.page ?? 1}:${filter?.text}`,
+    (user, page) => `orders:${user.sub}:${pathOf(user)}:${page}`,
+    (user, page) => `orders:${user.sub}:${partsOf(user)}:${page}`,
+    (user, team) => `orders:${user.sub}:${pathOf(team)}:${team?.sort}`,
     (user, filter) => (user.team === undefined ? `orders:${user.sub}:${filter}` : `team:${user.team}`),
     function (user, filter) {
       return `orders:${JSON.stringify(user)}:${this.context.get('page') ?? 1}:${this.textOf(filter)}`;
