@@ -1,3 +1,5 @@
+import { markAsUntransferable } from 'node:worker_threads';
+
 // A view keeps its whole buffer alive. Node.js cuts small Buffers from pools of 64 KiB, which the application fills with
 // its own short-lived ones, so an event of 100 bytes that is kept there can hold 64 KiB.
 
@@ -12,6 +14,8 @@ export function allocateKept(length: number): Buffer {
   if (length >= SLAB_BYTES / 2) return Buffer.allocUnsafeSlow(length);
   if (used + length > slab.byteLength) {
     slab = new ArrayBuffer(SLAB_BYTES);
+    // As with Node's own pool. A transfer to a worker would empty the other messages.
+    markAsUntransferable(slab);
     used = 0;
   }
   used += length;
