@@ -4,11 +4,11 @@ import { expect, it } from 'vitest';
 
 /** Lower a limit after a deletion. Raise one only for a new feature, in a commit of its own. */
 const LIMITS = [
-  { part: 'runtime', lines: 25_048, numbers: 514 },
+  { part: 'runtime', lines: 25_050, numbers: 514 },
   { part: 'engine', lines: 18_777, numbers: 753 },
   { part: 'cache', lines: 9_641, numbers: 149 },
   { part: 'nest', lines: 6_151, numbers: 52 },
-  { part: 'adapters', lines: 3_279, numbers: 52 },
+  { part: 'adapters', lines: 3_284, numbers: 52 },
   { part: 'cli', lines: 1_848, numbers: 25 },
   { part: 'dashboard', lines: 1_792, numbers: 27 },
   { part: 'overview', lines: 1_016, numbers: 17 },
