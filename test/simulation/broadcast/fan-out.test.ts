@@ -75,6 +75,18 @@ describe('near replicas on a clean network', () => {
     expect(fleet.floodReasons()).toEqual([]);
   });
 
+  it('do not take the probes that a burst overtakes for loss', async () => {
+    const fleet = await startWarmFleet({ size: 18 });
+    for (const origin of fleet.running) {
+      for (let i = 0; i < 9; i++) {
+        emitEvents(fleet, origin, 1, 2_500);
+        emitEvents(fleet, origin, 6, 300);
+      }
+      await fleet.run(0.5);
+    }
+    expect(fleet.floodReasons()).toEqual([]);
+  });
+
   it('fan out from 18 replicas on, and lose nothing while the cluster crosses that size', async () => {
     const fleet = await startWarmFleet({ size: 17 });
     expect((await fleet.run(3)).datagrams).toBeGreaterThan(2);
