@@ -25,7 +25,12 @@ export async function checkSend(cluster, caller, { request, replies }, options) 
   assert.ok(error === undefined, `${title} failed: ${inspect(error)}`);
   const data = values.map(value => value.data);
   assert.ok(isDeepStrictEqual(data, replies), `${title} was answered with ${inspect(data).slice(0, 300)}`);
-  const server = cluster.all.find(node => node.id === values[0].server);
+  const server = await eventually(() => {
+    // An instance can answer before its start has ended, and reports its id only then.
+    const found = cluster.all.find(node => node.id === values[0].server);
+    assert.ok(found, `${title} was answered by the unknown instance ${values[0].server}`);
+    return found;
+  });
   await server.receives([id]);
   assert.equal(server.received.get(id).origin, caller.id);
   assert.equal(cluster.all.filter(({ received }) => received.has(id)).length, 1, `${title} ran more than once`);
