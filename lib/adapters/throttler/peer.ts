@@ -81,8 +81,8 @@ export class Peer {
   stateVersion = -1;
   /** Whether it has kept a request waiting, and has not answered in time since. */
   isSilent = false;
-  /** Its zone, if its last message shows a round trip that no request would wait for. */
-  farZone: string | undefined;
+  /** Known from its first message on. The round trip is the shortest, which a stall cannot change. */
+  path = { zone: '', roundTripMs: Infinity };
   /** The first hit of each count that it has not been sent. */
   readonly unsent = new Map<Count, Hit>();
   /** How far its clock is ahead at least. Without that, hits that a pause has held up would count as new. */
@@ -207,7 +207,7 @@ export class Peer {
     // The quickest recent message is the best measure. Its sender's clock may run 1 % slower than this one.
     this.offset = { ms: Math.max(clock - now, this.offset.ms - (now - this.offset.at) / 100), at: now };
     if (sentAt === null || now - sentAt > maxAge) return { age: Infinity, hasMore, items };
-    this.farZone = now - sentAt > MAX_WAIT_MS ? zone : undefined;
+    if (now - sentAt < this.path.roundTripMs) this.path = { zone, roundTripMs: now - sentAt };
     const shift = Math.min(now, sentAt) - clock;
     for (const update of updates) this.own.table.update(update[0], count => count.merge(update, shift, now));
     if (version > this.stateVersion) this.own.setState(this, state, version);

@@ -130,8 +130,8 @@ export class Replicas implements OwnReplica {
 
   /** A zone that is too far away to wait for has a decider of its own, which needs the hits from here too. */
   private farDecidersOf(key: string): Peer[] {
-    const far = this.peers.values().filter(({ farZone, state }) => farZone !== undefined && isStaying(state));
-    return Array.from(Map.groupBy(far, ({ farZone }) => farZone).values(), peers => findAffine(peers, key)!);
+    const far = this.peers.values().filter(({ path, state }) => path.roundTripMs > MAX_WAIT_MS && isStaying(state));
+    return Array.from(Map.groupBy(far, ({ path }) => path.zone).values(), peers => findAffine(peers, key)!);
   }
 
   /** A closing node waits for its open requests, so this leaves no pause between them. */
