@@ -31,6 +31,19 @@ describe('near replicas on a clean network', () => {
     expect(await fleet.faults()).toEqual([]);
   });
 
+  it('get their copies again after one has dropped a session that the origin still uses', async () => {
+    const fleet = await startFleet({ size: 18 });
+    const [origin] = fleet.running;
+    await fleet.run(14, 12, [origin]);
+    const listener = fleet.running.find(other => other !== origin && !areLinked(origin, other));
+    // A stall can let the session idle out at one end only.
+    const { coordinator } = listener.node.running.engine;
+    coordinator.peerLost(coordinator.peers.get(origin.node.id), fleet.network.now());
+    await fleet.run(70, 4, [origin]);
+    expect(fleet.floodReasons([listener])).toEqual([]);
+    expect(await fleet.faults()).toEqual([]);
+  });
+
   it('open no sessions for rare events, and close them when the events have ended', async () => {
     const fleet = await startFleet({ size: 20 });
     // Now and then, a node also opens one to measure a round trip.

@@ -98,8 +98,12 @@ export class FanOut {
    */
   segmentNamed(stream: OriginStream, sequence: number, now: number): void {
     if (sequence <= stream.named || now < this.joiningUntil) return;
-    if (stream.named > stream.fannedOut) this.loss.recordCut(now);
+    const isCut = stream.named > stream.fannedOut;
     stream.named = sequence;
+    if (!isCut) return;
+    this.loss.recordCut(now);
+    // The origin may use a session that this node has dropped. Copies draw no answer, so it would never find out.
+    this.mesh.dial(stream.id, now);
   }
 
   /** Adds a `latest` frame to a heartbeat or its reply. On a new session, that also asks the peer to keep it. */

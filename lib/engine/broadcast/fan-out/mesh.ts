@@ -72,13 +72,18 @@ export class Mesh {
 
   /** Dials the next members without a session. Each node begins after itself on the ring, so that two seldom dial each other. */
   openSessions(now: number): void {
-    // Its handshakes would time out, and prolong the shortage.
-    if (this.context.pressure.level(now) >= PressureLevel.swamped) return;
     const { table } = this.membership;
     const first = table.positionAfter(this.context.options.id);
     const ring = [...table.live.slice(first), ...table.live.slice(0, first)];
     const missing = ring.filter(({ id, state }) => state === 'up' && !isObserverId(id) && !this.connectedPeer(id, now));
-    for (const { endpoint, id } of missing.slice(0, MAX_DIALS)) this.dialer.dial(now, endpoint, id);
+    for (const { id } of missing.slice(0, MAX_DIALS)) this.dial(id, now);
+  }
+
+  dial(id: NodeId, now: number): void {
+    // A swamped node's handshakes would time out, and prolong the shortage.
+    if (this.context.pressure.level(now) >= PressureLevel.swamped) return;
+    const member = this.membership.table.get(id);
+    if (member?.state === 'up') this.dialer.dial(now, member.endpoint, id);
   }
 
   /** Undefined unless the member has kept its end of the session too. One that has taken this node for down has not. */
