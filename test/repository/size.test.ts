@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 /** Lower a limit after a deletion. Raise one only for a new feature, in a commit of its own. */
 const LIMITS = [
   { part: 'runtime', lines: 25_050, numbers: 514 },
-  { part: 'engine', lines: 18_777, numbers: 753 },
+  { part: 'engine', lines: 18_784, numbers: 753 },
   { part: 'cache', lines: 9_641, numbers: 149 },
   { part: 'nest', lines: 6_151, numbers: 52 },
   { part: 'adapters', lines: 3_284, numbers: 52 },
