@@ -70,11 +70,16 @@ export class Catalog {
     return this.names.has(fullName);
   }
 
+  /** Its requests and queue groups. */
+  listAdvertised(): PatternInfo[] {
+    return this.namesIn('').flatMap(({ fullName, isPattern }) => patternOfName(fullName, isPattern) ?? []);
+  }
+
   /** The patterns of the member's handlers, as the statistics list them. */
   listHandlers(): PatternInfo[] {
     const plain = this.plain?.patterns;
     return [
-      ...this.namesIn('').flatMap(({ fullName, isPattern }) => patternOfName(fullName, isPattern) ?? []),
+      ...this.listAdvertised(),
       ...(plain?.names ?? []).map(pattern => ({ kind: 'event' as const, pattern })),
       ...(plain?.wildcards ?? []).map(pattern => ({ kind: 'event' as const, pattern, wildcards: true as const })),
     ];
