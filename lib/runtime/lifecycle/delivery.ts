@@ -29,10 +29,9 @@ import { FarewellFetcher } from '../delivery/receiving/farewell-fetcher.js';
 import { FarewellKeeper } from '../delivery/receiving/farewell-keeper.js';
 import { Notices } from '../delivery/messages/notices.js';
 import type { WaitingDelivery } from '../monitoring/statistics/delivery-table.js';
-import type { MemberListener } from '../members/member-listener.js';
 
 /** Connects the parts that deliver events on a running node, and tells them of changes of members and of this node. */
-export class Delivery implements MemberListener {
+export class Delivery {
   readonly sender: DirectSender;
   readonly receiver: DirectReceiver;
   readonly gossip: GossipSender;

@@ -15,7 +15,6 @@ import { decodeOrigin, decodePart, encodeOrigin, UNNOTICED_MS } from '../message
 import { decodePositions, type Referral, settledIdOf, shortIdOf } from '../messages/positions-messages.js';
 import type { DirectReceiver } from './direct-receiver.js';
 import type { FarewellKeeper } from './farewell-keeper.js';
-import type { MemberListener } from '../../members/member-listener.js';
 
 /** A keeper gets this long to answer, ms. Each is asked twice, since a request may overtake the farewell. */
 const ANSWER_MS = 1_500;
@@ -44,7 +43,7 @@ type FetcherParts = Pick<
  * what this node wants. That is so only after this node has joined or added a pattern, or after the two were cut off from
  * each other. All other members pay nothing.
  */
-export class FarewellFetcher implements MemberListener {
+export class FarewellFetcher {
   private readonly fetches = new Map<NodeId, Fetch>();
   private readonly decoder = new EventsDecoder();
   /** When members came up or returned, oldest first. Holds only those of the last `UNNOTICED_MS`. */

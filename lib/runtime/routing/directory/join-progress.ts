@@ -2,7 +2,6 @@ import { type GwyhEngine, type MemberEvent, Timer } from '../../../engine/index.
 import type { JoinState } from '../../members/join-state.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
 import { SILENCE_MS } from '../../monitoring/warnings/connection-warnings.js';
-import type { MemberListener } from '../../members/member-listener.js';
 
 /** How long a request waits for a member or a name that may just have been announced. */
 export const PROPAGATION_MS = 250;
@@ -33,7 +32,7 @@ export type JoinPhase = 'joining' | 'unanswered' | 'comparing' | 'joined';
  * `wasListConfirmed()` is a different question: whether the node has once had all that a link knew. That usually holds
  * while the phase is still `joining`, and it stays so when a node that has lost its links joins again.
  */
-export class JoinProgress implements MemberListener {
+export class JoinProgress {
   private isListConfirmed = false;
   private readyAt = Infinity;
   private joiningUntil = Infinity;
