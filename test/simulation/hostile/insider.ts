@@ -68,7 +68,7 @@ export class Insider {
   }
 
   private drain(): void {
-    for (let out = this.handshakes.nextTransmit(); out !== undefined; out = this.handshakes.nextTransmit()) {
+    for (let out = this.handshakes.transmits.shift(); out !== undefined; out = this.handshakes.transmits.shift()) {
       this.network.send(this.endpoint, out.to, out.datagram);
     }
     for (let event = this.handshakes.nextEvent(); event !== undefined; event = this.handshakes.nextEvent()) {

@@ -40,7 +40,7 @@ function busyNode() {
 
 function drain(node: LabNode): number {
   let answers = 0;
-  while (node.handshakes.nextTransmit() !== undefined) answers++;
+  while (node.handshakes.transmits.shift() !== undefined) answers++;
   while (node.handshakes.nextEvent() !== undefined);
   return answers;
 }

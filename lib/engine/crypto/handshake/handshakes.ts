@@ -29,11 +29,15 @@ export const WARNING_INTERVAL_MS = 10_000;
 export class Handshakes {
   /** How many datagrams were dropped, by reason. */
   readonly drops = Object.fromEntries(HANDSHAKE_DROPS.map(reason => [reason, 0])) as Record<HandshakeDrop, number>;
+  /** When to call `timeout()`. Each command and each readable datagram brings it up to date. */
+  deadline = Infinity;
+  /** The datagrams to send, oldest first. The caller takes them out. */
+  readonly transmits: HandshakeTransmit[];
 
   private keyring: Keyring;
   private readonly sessions: SessionTable;
   private readonly outbox = new HandshakeOutbox();
-  readonly initiator: Initiator;
+  private readonly initiator: Initiator;
   private readonly responder: Responder;
   private readonly body = new Uint8Array(MAX_HANDSHAKE_DATAGRAM - ENVELOPE_OVERHEAD);
   private undecryptableEventAt = -Infinity;
@@ -46,11 +50,36 @@ export class Handshakes {
     this.sessions.setKeyring(options.keyring);
     this.initiator = new Initiator(options, this.outbox);
     this.responder = new Responder(options, this.outbox);
+    this.transmits = this.outbox.transmits;
+  }
+
+  /** How many dials are pending. */
+  get dials(): number {
+    return this.initiator.size;
   }
 
   /** Starts a handshake. With `expectedId`, answers from other nodes are rejected. */
   dial(now: number, to: Endpoint, expectedId?: NodeId, roundTripMs?: number): DialResult {
-    return this.initiator.dial(now, to, expectedId, roundTripMs);
+    const result = this.initiator.dial(now, to, expectedId, roundTripMs);
+    this.updateDeadline();
+    return result;
+  }
+
+  /** See `Initiator.hail()`. */
+  hail(now: number, to: Endpoint, occupant: NodeId | undefined): void {
+    this.initiator.hail(now, to, occupant);
+    this.updateDeadline();
+  }
+
+  /** Ends the pending dial to this node, if there is one, without an event. */
+  cancel(to: Endpoint, id: NodeId): void {
+    this.initiator.cancel(to, id);
+    this.updateDeadline();
+  }
+
+  /** Whether node `id` has answered a pending dial after `since`. */
+  isAnsweredSince(to: Endpoint, since: number, id: NodeId): boolean {
+    return this.initiator.isAnsweredSince(to, since, id);
   }
 
   /** The latest nodes whose Hello was answered after `since`. */
@@ -65,6 +94,7 @@ export class Handshakes {
    */
   receive(now: number, from: Endpoint, datagram: Uint8Array, waitedMs = 0): HandshakeDrop | undefined {
     const drop = this.process(now, from, datagram);
+    if (drop !== 'bad_size' && drop !== 'undecryptable') this.updateDeadline();
     if (drop === undefined) return undefined;
     this.drops[drop]++;
     if (drop === 'undecryptable' && now >= this.undecryptableEventAt + WARNING_INTERVAL_MS) {
@@ -83,16 +113,10 @@ export class Handshakes {
   }
 
   timeout(now: number): void {
-    this.initiator.timeout(now);
     this.responder.timeout(now);
-  }
-
-  deadline(): number {
-    return Math.min(this.initiator.deadline(), this.responder.deadline());
-  }
-
-  nextTransmit(): HandshakeTransmit | undefined {
-    return this.outbox.transmits.shift();
+    if (now < this.deadline) return;
+    this.initiator.timeout(now);
+    this.updateDeadline();
   }
 
   nextEvent(): HandshakeEvent | undefined {
@@ -105,12 +129,18 @@ export class Handshakes {
     this.keyring = keyring;
     this.sessions.setKeyring(keyring);
     this.initiator.setKeyring(now, keyring);
+    this.updateDeadline();
   }
 
   /** Zeroes all handshake secrets when the node stops. */
   wipe(): void {
     this.initiator.wipe();
     this.responder.wipe();
+    this.updateDeadline();
+  }
+
+  private updateDeadline(): void {
+    this.deadline = Math.min(this.initiator.deadline(), this.responder.deadline());
   }
 
   private process(now: number, from: Endpoint, datagram: Uint8Array): HandshakeDrop | undefined {

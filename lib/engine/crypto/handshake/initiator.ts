@@ -55,8 +55,6 @@ export class Initiator {
   private readonly byAddress = new Map<string, PendingHandshake>();
   private readonly byIndex = new Map<number, PendingHandshake>();
   private readonly dials = new RecentDials();
-  private soonest = Infinity;
-  private soonestIsStale = false;
 
   constructor(
     private readonly options: HandshakeOptions,
@@ -210,22 +208,18 @@ export class Initiator {
     this.keyring = keyring;
     for (const pending of this.byAddress.values()) {
       // `timeout` restarts the dial with the primary key.
-      if (keyring.positionOf(pending.key.id) < 0) this.schedule(pending, now);
+      if (keyring.positionOf(pending.key.id) < 0) pending.resendAt = now;
     }
   }
 
   timeout(now: number): void {
-    if (now < this.deadline()) return;
     for (const pending of this.byAddress.values()) if (now >= pending.deadline) this.advance(now, pending);
   }
 
   deadline(): number {
-    if (this.soonestIsStale) {
-      this.soonest = Infinity;
-      for (const pending of this.byAddress.values()) this.soonest = Math.min(this.soonest, pending.deadline);
-      this.soonestIsStale = false;
-    }
-    return this.soonest;
+    let soonest = Infinity;
+    for (const pending of this.byAddress.values()) soonest = Math.min(soonest, pending.deadline);
+    return soonest;
   }
 
   /** Aborts all dials without emitting events. */
@@ -264,7 +258,7 @@ export class Initiator {
     }
     pending.hellos = Math.min(pending.hellos, MAX_HELLOS - 1);
     const latest = now + RESEND_AFTER_MS + RESEND_JITTER_MS;
-    if (pending.resendAt > latest) this.schedule(pending, latest);
+    if (pending.resendAt > latest) pending.resendAt = latest;
   }
 
   private advance(now: number, pending: PendingHandshake): void {
@@ -277,7 +271,7 @@ export class Initiator {
     else if (pending.failure === 'self') this.fail(pending, 'self');
     else if (this.isClockSet(now, pending)) this.restart(now, pending);
     else if (pending.hellos < MAX_HELLOS + pending.quickResends) this.sendHello(now, pending);
-    else this.schedule(pending, Infinity);
+    else pending.resendAt = Infinity;
   }
 
   /**
@@ -342,15 +336,11 @@ export class Initiator {
     const quickMs = (1.25 * pending.roundTripMs + 1) * 2 ** pending.quickResends;
     if (pending.quickResends < QUICK_RESENDS && quickMs < RESEND_AFTER_MS) {
       pending.quickResends++;
-      return this.schedule(pending, now + quickMs);
+      pending.resendAt = now + quickMs;
+      return;
     }
-    this.schedule(pending, now + pending.delay + randomUnit(this.options.random) * RESEND_JITTER_MS);
+    pending.resendAt = now + pending.delay + randomUnit(this.options.random) * RESEND_JITTER_MS;
     pending.delay *= RESEND_FACTOR;
-  }
-
-  private schedule(pending: PendingHandshake, at: number): void {
-    pending.resendAt = at;
-    this.soonestIsStale = true;
   }
 
   private fail(pending: PendingHandshake, reason: HandshakeFailure): void {
@@ -367,7 +357,6 @@ export class Initiator {
   private forget(pending: PendingHandshake): void {
     this.abandonAttempt(pending);
     this.byAddress.delete(pending.address);
-    this.soonestIsStale = true;
   }
 }
 

@@ -58,13 +58,13 @@ function run() {
   });
 
   expect(initiator.dial(now, responderAddress)).toBe('started');
-  const hello = initiator.nextTransmit()!.datagram;
+  const hello = initiator.transmits.shift()!.datagram;
   expect(responder.receive(now, initiatorAddress, hello)).toBeUndefined();
-  const ohai = responder.nextTransmit()!.datagram;
+  const ohai = responder.transmits.shift()!.datagram;
   expect(initiator.receive(now, responderAddress, ohai)).toBeUndefined();
-  const okBoss = initiator.nextTransmit()!.datagram;
+  const okBoss = initiator.transmits.shift()!.datagram;
   expect(responder.receive(now, initiatorAddress, okBoss)).toBeUndefined();
-  const goTeam = responder.nextTransmit()!.datagram;
+  const goTeam = responder.transmits.shift()!.datagram;
   expect(initiator.receive(now, responderAddress, goTeam)).toBeUndefined();
   const initiatorSession = established(initiator.nextEvent());
   const responderSession = established(responder.nextEvent());

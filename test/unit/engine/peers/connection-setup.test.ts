@@ -75,7 +75,7 @@ function exchange(a: Side, b: Side, now = 0): void {
       [b, a],
     ] as const) {
       const { handshakes } = from.connectionSetup;
-      for (let out = handshakes.nextTransmit(); out !== undefined; out = handshakes.nextTransmit()) {
+      for (let out = handshakes.transmits.shift(); out !== undefined; out = handshakes.transmits.shift()) {
         isQuiet = false;
         to.connectionSetup.receive(from.endpoint, out.datagram, now);
       }
@@ -134,7 +134,7 @@ describe('two nodes after a handshake', () => {
   });
 
   it('forget the handshake when the first packet never comes', () => {
-    b.connectionSetup.timeout(b.connectionSetup.deadline());
+    b.connectionSetup.timeout(b.lab.sessions.deadline());
     expect([b.pending, b.lab.sessions.size]).toEqual([0, 0]);
   });
 
@@ -200,8 +200,8 @@ describe('an unauthenticated sender', () => {
 /** Lets time pass until nobody is dialled any more. */
 function giveUp(side: Side): void {
   while (countDials(side.connectionSetup.handshakes) > 0) {
-    side.connectionSetup.timeout(side.connectionSetup.deadline());
-    while (side.connectionSetup.handshakes.nextTransmit() !== undefined);
+    side.connectionSetup.timeout(side.connectionSetup.handshakes.deadline);
+    while (side.connectionSetup.handshakes.transmits.shift() !== undefined);
   }
 }
 

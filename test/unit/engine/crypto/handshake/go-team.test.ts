@@ -54,7 +54,7 @@ describe('a GoTeam', () => {
     expect(session).toMatchObject({ role: 'initiator', confirmed: true, remoteId: stage.responder.id });
     expect(session!.id).toBe(stage.responder.established[0]!.id);
     expect(countDials(stage.initiator.handshakes)).toBe(0);
-    expect(stage.initiator.handshakes.deadline()).toBe(Infinity);
+    expect(stage.initiator.handshakes.deadline).toBe(Infinity);
   });
 
   it('cut short at any length is dropped', () => {

@@ -137,7 +137,7 @@ describe('the rotation of a pre-shared key', () => {
     lab.runFor(500);
     rotate(one, [2]);
     // Not in the past: a late timer would count as a stall.
-    expect(one.handshakes.deadline()).toBe(lab.now);
+    expect(one.handshakes.deadline).toBe(lab.now);
     // At once, not at the next resend: four times 50 ms.
     lab.runFor(250);
     expect(one.established[0]!.keyId).toBe(keyIds([2])[0]);
@@ -276,7 +276,7 @@ describe('a node that stops', () => {
     lab.runFor(60_000);
     expect(lab.sent).toHaveLength(sent);
     expect(countDials(one.handshakes)).toBe(0);
-    expect(one.handshakes.deadline()).toBe(Infinity);
+    expect(one.handshakes.deadline).toBe(Infinity);
     expect(one.sessions.size).toBe(0);
     expect(sessions.length).toBeGreaterThan(0);
     expect(sessions.every(session => session.isClosed)).toBe(true);

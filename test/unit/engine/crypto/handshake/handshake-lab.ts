@@ -99,7 +99,7 @@ export class LabNode {
 
   /** Takes all output. As an initiator it answers a GoTeam with an empty packet, as the engine does. */
   drain(): void {
-    for (let t = this.handshakes.nextTransmit(); t !== undefined; t = this.handshakes.nextTransmit()) {
+    for (let t = this.handshakes.transmits.shift(); t !== undefined; t = this.handshakes.transmits.shift()) {
       this.lab.transmit(this.endpoint, t.to, t.datagram);
     }
     for (let event = this.handshakes.nextEvent(); event !== undefined; event = this.handshakes.nextEvent()) {
@@ -151,7 +151,7 @@ export class Lab {
         node?.drain();
       }
       for (const node of this.nodes) {
-        if (node.handshakes.deadline() <= this.now) node.handshakes.timeout(this.now);
+        if (node.handshakes.deadline <= this.now) node.handshakes.timeout(this.now);
         if (node.sessions.deadline() <= this.now) node.sessions.timeout(this.now);
       }
     }
@@ -165,7 +165,7 @@ export class Lab {
   private nextTime(): number {
     let next = Infinity;
     for (const flight of this.flights) next = Math.min(next, flight.at);
-    for (const node of this.nodes) next = Math.min(next, node.handshakes.deadline(), node.sessions.deadline());
+    for (const node of this.nodes) next = Math.min(next, node.handshakes.deadline, node.sessions.deadline());
     return next;
   }
 }

@@ -47,7 +47,7 @@ describe('a dial that gets no answer', () => {
 
   it('leaves nothing behind', () => {
     expect(countDials(node.handshakes)).toBe(0);
-    expect(node.handshakes.deadline()).toBe(Infinity);
+    expect(node.handshakes.deadline).toBe(Infinity);
     expect((node.sessions as unknown as { reserved: Set<number> }).reserved.size).toBe(0);
   });
 });
@@ -107,18 +107,18 @@ describe('a dial that was answered', () => {
     const [initiator, responder] = [lab.node(), lab.node()];
     const { handshakes } = initiator;
     lab.lose = flight => typeOf(flight) === 'okboss';
-    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
+    expect(handshakes.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
     initiator.dial(responder);
     lab.runFor(2 * lab.latency - 1);
-    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
+    expect(handshakes.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
     lab.runFor(1);
     const answeredAt = lab.now;
     lab.runFor(9_000);
     expect(countDials(handshakes)).toBe(1);
-    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, answeredAt - 1, responder.id)).toBe(true);
-    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, answeredAt, responder.id)).toBe(false);
+    expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt - 1, responder.id)).toBe(true);
+    expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt, responder.id)).toBe(false);
     lab.runFor(10_000);
-    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
+    expect(handshakes.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
   });
 });
 
@@ -360,7 +360,7 @@ describe('deadlines', () => {
     const late: number[] = [];
     for (let i = 0; i < 400; i++) {
       lab.runFor(50);
-      for (const node of nodes) late.push(Math.min(node.handshakes.deadline(), node.sessions.deadline()) - lab.now);
+      for (const node of nodes) late.push(Math.min(node.handshakes.deadline, node.sessions.deadline()) - lab.now);
     }
     expect(Math.min(...late)).toBeGreaterThan(0);
   });
@@ -368,9 +368,9 @@ describe('deadlines', () => {
   it('wake for nothing but the zeroing of keys on a quiet responder', () => {
     const lab = new Lab();
     const [initiator, responder] = [lab.node(), lab.node()];
-    expect(responder.handshakes.deadline()).toBe(Infinity);
+    expect(responder.handshakes.deadline).toBe(Infinity);
     takeOhai({ initiator, responder }, takeHello({ initiator, responder }));
-    expect(responder.handshakes.deadline()).toBe(START + 75_000);
+    expect(responder.handshakes.deadline).toBe(START + 75_000);
   });
 });
 

@@ -22,15 +22,15 @@ const dropped = (datagram: Uint8Array) => dropOf(stage.responder, stage.initiato
 const answered = (datagram: Uint8Array) => {
   const { responder, initiator } = stage;
   const drop = responder.handshakes.receive(responder.lab.now, initiator.endpoint, datagram);
-  return drop === undefined && responder.handshakes.nextTransmit() !== undefined;
+  return drop === undefined && responder.handshakes.transmits.shift() !== undefined;
 };
 
 describe('a Hello', () => {
   it('is answered with an Ohai to where it came from, and nothing else', () => {
     const { responder, initiator } = stage;
     expect(responder.handshakes.receive(responder.lab.now, initiator.endpoint, hello)).toBeUndefined();
-    expect(responder.handshakes.nextTransmit()!.to).toEqual(initiator.endpoint);
-    expect(stage.responder.handshakes.nextTransmit()).toBeUndefined();
+    expect(responder.handshakes.transmits.shift()!.to).toEqual(initiator.endpoint);
+    expect(stage.responder.handshakes.transmits.shift()).toBeUndefined();
     expect(stage.responder.handshakes.nextEvent()).toBeUndefined();
     expect(stage.responder.sessions.size).toBe(0);
   });
@@ -44,7 +44,7 @@ describe('a Hello', () => {
       expect(bytes.length).toBeGreaterThanOrEqual(168);
       expect(bytes.length).toBeLessThanOrEqual(231);
       responder.handshakes.receive(lab.now, pair.initiator.endpoint, bytes);
-      expect(responder.handshakes.nextTransmit()!.datagram.length).toBeLessThanOrEqual(bytes.length);
+      expect(responder.handshakes.transmits.shift()!.datagram.length).toBeLessThanOrEqual(bytes.length);
     }
   });
 
@@ -202,7 +202,7 @@ describe('too many Hellos', () => {
     const { responder, initiator } = stage;
     for (let i = 0; i < 255; i++) expect(answered(helloAt(NOW))).toBe(true);
     expect(dropOf(responder, initiator.endpoint, helloAt(NOW))).toMatch(/^prefix_limited/);
-    expect(responder.handshakes.nextTransmit()).toBeUndefined();
+    expect(responder.handshakes.transmits.shift()).toBeUndefined();
   });
 
   it('from everywhere are dropped above 1,000 a second', () => {
@@ -211,7 +211,7 @@ describe('too many Hellos', () => {
     for (let i = 0; i < 1100; i++) {
       const from = { address: `10.1.${i >>> 8}.${i & 255}`, port: 7000 };
       if (responder.handshakes.receive(responder.lab.now, from, helloAt(NOW)) === undefined) answers++;
-      responder.handshakes.nextTransmit();
+      responder.handshakes.transmits.shift();
     }
     expect(answers).toBe(1000);
     expect(responder.handshakes.drops.rate_limited).toBe(100);

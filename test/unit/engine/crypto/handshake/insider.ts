@@ -141,7 +141,7 @@ export function answer(node: LabNode, from: Endpoint, datagram: Uint8Array): Uin
 
 export function take(node: LabNode): Uint8Array {
   takeEvents(node);
-  return node.handshakes.nextTransmit()!.datagram;
+  return node.handshakes.transmits.shift()!.datagram;
 }
 
 export function takeEvents(node: LabNode): void {
