@@ -20,6 +20,8 @@ export class EngineContext {
   readonly timers = new TimerHeap();
   readonly counters = new Counters();
   readonly events = new Fifo<EngineEvent>();
+  /** Set by a part that holds something back until the next datagram is packed. See `Coordinator.sendPending()`. */
+  hasPendingWork = false;
   readonly overload = new Overload();
   readonly ownDelay = new OwnDelay();
   readonly memberDelays = new MemberDelays(this.ownDelay);

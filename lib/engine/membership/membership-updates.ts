@@ -85,6 +85,11 @@ export class MembershipUpdates {
     private readonly recordFor: (id: NodeId) => MemberRecord | undefined,
   ) {}
 
+  /** Whether a link may still lack an update that does not wait for a heartbeat. */
+  get hasUrgent(): boolean {
+    return this.fanout > 0;
+  }
+
   /** @param from the peer that sent the record; omitted for local observations. */
   record(reported: MemberRecord, result: UpdateResult, now: number, from?: Peer): void {
     if (result === 'stale') return;
@@ -111,7 +116,7 @@ export class MembershipUpdates {
 
   /** Sends urgent updates if they are due. */
   sendPending(now: number): void {
-    if (this.fanout === 0 || now < this.dueAt) return;
+    if (!this.hasUrgent || now < this.dueAt) return;
     this.forgetOld(now);
     this.pauseMs = Math.min(Math.max(UPDATE_PAUSE_MS, PAUSE_PER_UPDATE_MS * this.items.size), MAX_UPDATE_PAUSE_MS);
     this.lastSentAt = now;
@@ -207,6 +212,7 @@ export class MembershipUpdates {
     // A new update does not wait for the trickle interval of an earlier one.
     if (this.fanout <= 1) this.dueAt = Math.min(this.dueAt, this.lastSentAt + this.pauseMs);
     this.fanout = Math.max(this.fanout, fanout);
+    this.context.hasPendingWork = true;
     if (this.dueAt > now) this.context.timers.setEarlier(this.timer, this.dueAt);
   }
 }

@@ -21,9 +21,13 @@ export class DialQueue {
       removed: ({ id, endpoint }) => {
         this.waiting.delete(id);
         // A dial to a crashed member would keep its place for 15 s.
-        if (this.waiting.size > 0) handshakes.cancel(endpoint, id);
+        if (this.hasWaiting) handshakes.cancel(endpoint, id);
       },
     });
+  }
+
+  get hasWaiting(): boolean {
+    return this.waiting.size > 0;
   }
 
   /** A retry takes any free place, because dials to crashed members can hold the queue up for seconds. */
@@ -37,7 +41,6 @@ export class DialQueue {
   }
 
   startWaiting(now: number): void {
-    if (this.waiting.size === 0 || !this.hasRoom) return;
     for (const id of this.waiting) {
       if (!this.hasRoom || this.start(id, now) === 'full') return;
       this.waiting.delete(id);

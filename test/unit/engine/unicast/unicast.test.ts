@@ -252,7 +252,7 @@ describe('a silent member', () => {
     vi.spyOn(handshakes, 'dial').mockReturnValueOnce('full');
     unicast.dial(MEMBER, 0);
     if (hasConnected) unicast.peerConnected(connect(1));
-    for (const now of [1, 2]) unicast.sendPending(now);
+    for (const now of [1, 2]) unicast.dials.startWaiting(now);
     expect(dials).toHaveLength(count);
   });
 });
