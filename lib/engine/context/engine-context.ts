@@ -22,9 +22,9 @@ export class EngineContext {
   readonly events = new Fifo<EngineEvent>();
   /** Set by a part that holds something back until the next datagram is packed. See `Coordinator.sendPending()`. */
   hasPendingWork = false;
-  readonly overload = new Overload();
-  readonly ownDelay = new OwnDelay();
-  readonly memberDelays = new MemberDelays(this.ownDelay);
+  readonly overload = new Overload(() => this.pressure.suspect());
+  readonly ownDelay = new OwnDelay(() => this.pressure.suspect());
+  readonly memberDelays = new MemberDelays(this.ownDelay, () => this.pressure.suspect());
   readonly pressure: Pressure;
   /** Pays for gossip that goes to a feed after a loss. Unicast has its own, so that neither starves the other. */
   readonly gossipBudget = new SpeculationBudget();

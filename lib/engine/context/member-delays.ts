@@ -20,7 +20,10 @@ export class MemberDelays {
   anyUntil = -Infinity;
   private readonly announcements = new Map<NodeId, Announcement>();
 
-  constructor(private readonly own: Pick<OwnDelay, 'seconds'>) {}
+  constructor(
+    private readonly own: Pick<OwnDelay, 'seconds'>,
+    private readonly onAnnounced?: () => void,
+  ) {}
 
   /** The member's last announcement, which may have expired. */
   get(id: NodeId): Announcement | undefined {
@@ -48,6 +51,7 @@ export class MemberDelays {
     const until = now + ANNOUNCEMENT_MS + (this.own.seconds > 0 ? ms : 0);
     put(this.announcements, id, { ms, until, hasEnded: false }, MAX_CLUSTER_SIZE);
     this.anyUntil = Math.max(this.anyUntil, until);
+    this.onAnnounced?.();
   }
 
   private retract(id: NodeId, hasEnded: boolean, now: number): void {

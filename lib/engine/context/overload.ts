@@ -29,9 +29,13 @@ export class Overload {
   private cutAt = -Infinity;
   private behindUntil = -Infinity;
 
+  /** @param onBehind called whenever the node falls behind. */
+  constructor(private readonly onBehind?: () => void) {}
+
   /** Records the processing delay of an input. */
   waited(ms: number, now: number): void {
     if (ms < OVERLOAD_MS) return;
+    this.onBehind?.();
     // The window recovered only until the delay began.
     this.ratio = Math.max(this.ratio, this.windowRatio(now - ms));
     this.overloadedAt = now;
@@ -45,6 +49,7 @@ export class Overload {
   /** Records a timer's lateness. It leaves the window alone, because less input would not shorten a stall. */
   woke(lateMs: number, now: number): void {
     if (lateMs < OVERLOAD_MS) return;
+    this.onBehind?.();
     // The longer the stall, the more input has piled up.
     const recoveryMs = Math.min(Math.max(MIN_RECOVERY_MS, 2 * lateMs), MAX_RECOVERY_MS);
     this.behindUntil = Math.max(this.behindUntil, now + recoveryMs);

@@ -56,6 +56,9 @@ export class OwnDelay {
   /** Set during a shortage of CPU. */
   private answers: AnswerTime | undefined;
 
+  /** @param onStarved called for each timer that finds the node starved. */
+  constructor(private readonly onStarved: () => void) {}
+
   /** Whether the process waits for the CPU all the time. Other members on its machine then answer late too. */
   get isStarved(): boolean {
     return this.meanLatenessMs >= OVERLOAD_MS;
@@ -99,11 +102,13 @@ export class OwnDelay {
   recordInput(now: number): void {
     const gapMs = now - this.heardAt;
     this.heardAt = now;
-    // After a stall, input is read before a timer can report that stall.
-    if (gapMs < this.maxGapMs) this.stallMs = Math.max(this.stallMs, gapMs);
-    if (gapMs < this.maxGapMs || gapMs < 1_000 * this.seconds) return;
-    this.listeningSince = now;
-    this.answers &&= new AnswerTime(now);
+    if (gapMs < this.maxGapMs) {
+      // After a stall, input is read before a timer can report that stall.
+      this.stallMs = Math.max(this.stallMs, gapMs);
+    } else if (gapMs >= 1_000 * this.seconds) {
+      this.listeningSince = now;
+      this.answers &&= new AnswerTime(now);
+    }
   }
 
   /** @param pathMs the round trip without waits. */
@@ -129,6 +134,7 @@ export class OwnDelay {
     const countedMs = Math.min(MAX_LATENESS_MS, Math.max(0, lateMs));
     this.meanLatenessMs += LATENESS_GAIN * (countedMs - this.meanLatenessMs);
     if (this.isStarved) {
+      this.onStarved();
       this.starvedAt = now;
       this.answers ??= new AnswerTime(this.listeningSince);
       if (now - lateMs - this.heardAt >= this.maxGapMs) this.answers = new AnswerTime(now - lateMs);

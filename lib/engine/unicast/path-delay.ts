@@ -1,4 +1,4 @@
-import { NEARNESS_WINDOW_MS } from '../congestion/round-trip.js';
+import { NEARNESS_WINDOW_MS, type RoundTrip } from '../congestion/round-trip.js';
 import { WindowedMinimum } from '../congestion/windowed-minimum.js';
 
 /** While messages flow, the round trip is measured at the first interval, or at the second while it may have grown, ms. */
@@ -44,6 +44,12 @@ export class PathDelay {
     if (now - Math.max(this.sampledAt, this.requestedAt) < intervalMs) return false;
     this.requestedAt = now;
     return true;
+  }
+
+  /** Until the first sample, the round trip of the heartbeats stands in. */
+  assume({ smoothedMs, lastMs, lastAt }: RoundTrip): void {
+    // The lower of the two, because the last heartbeat may have waited for a pause.
+    if (this.usualMs === undefined && smoothedMs !== undefined) this.sample(Math.min(lastMs, smoothedMs), lastAt);
   }
 
   sample(ms: number, now: number): void {

@@ -37,7 +37,6 @@ export interface PathSelectorHost {
 interface RelayState {
   readonly name: 'bypassed' | 'relayed';
   readonly relay: Peer;
-  readonly delay: PathDelay;
   /** When the direct path lost the stream, or last answered. */
   readonly since: number;
   /** The frames that were sent on the direct path since then. */
@@ -64,6 +63,8 @@ export class PathSelector {
   /** Whether a cut path is worth a warning: the stream has carried a message of the application. */
   reportsCut = false;
   readonly directDelay = new PathDelay();
+  /** The delay of the path that carries the stream. */
+  delay = this.directDelay;
   private state = DIRECT;
   private readonly probation = new Probation();
   private zones: 'any' | 'confined' | 'lifted' = 'any';
@@ -90,11 +91,6 @@ export class PathSelector {
   get relay(): Peer | undefined {
     const { current } = this;
     return current.name === 'direct' ? undefined : current.relay;
-  }
-
-  /** The delay of the path that carries the stream. */
-  get delay(): PathDelay {
-    return this.state.name === 'direct' ? this.directDelay : this.state.delay;
   }
 
   get roundTripMs(): number {
@@ -176,7 +172,8 @@ export class PathSelector {
       if (number <= this.relayedNumber) return;
       this.depart(relay, number, now);
     } else if (state.relay !== relay) {
-      this.setState({ ...state, relay, delay: new PathDelay() });
+      this.delay = new PathDelay();
+      this.setState({ ...state, relay });
     }
     if (this.state.name === 'bypassed') this.reviewSilence(this.state, now);
   }
@@ -217,6 +214,7 @@ export class PathSelector {
     const via = relayOf(state);
     const hasMoved = via !== relayOf(this.state);
     this.state = state;
+    if (state.name === 'direct') this.delay = this.directDelay;
     if (!hasMoved) return;
     const way = via === undefined ? 'direct' : 'relay';
     this.context.options.onTransition?.({ subject: 'route', member: this.id, state: way, via });
@@ -227,7 +225,8 @@ export class PathSelector {
     // On a near path, a retransmission is as quick as a relay.
     const isStrikePossible = this.relayedNumber > 0 && this.directRoundTripMs > NEAR_MS;
     this.probation.recordFailover(isStrikePossible ? number - this.relayedNumber : Infinity);
-    this.setState({ name: 'bypassed', relay, delay: new PathDelay(), since: now, probes: 0, probedAt: -Infinity });
+    this.delay = new PathDelay();
+    this.setState({ name: 'bypassed', relay, since: now, probes: 0, probedAt: -Infinity });
   }
 
   private probeIntervalMs({ name, since }: RelayState, now: number): number {

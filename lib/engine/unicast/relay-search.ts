@@ -67,6 +67,11 @@ export class RelaySearch {
     return this.shortcutStep === 'compete' || hasGrown || now - this.shortcutAt >= SHORTCUT_INTERVAL_MS;
   }
 
+  /** Whether `isShortcutDue()` has nothing to find or to remember at this round trip. */
+  rulesOutShortcut(roundTripMs: number): boolean {
+    return roundTripMs <= FAR_MS && roundTripMs >= this.shortcutMs;
+  }
+
   /** Makes the next long round trip count as new. */
   reset(): void {
     this.lastRelay = undefined;

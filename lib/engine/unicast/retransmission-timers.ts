@@ -40,9 +40,10 @@ export class RetransmissionTimers {
   ) {}
 
   get nextAt(): number {
+    const { pressure } = this.context;
     // A shortage of CPU may have begun since the timers were armed.
-    const earliestAt = this.armedAt + this.context.pressure.retryMs(this.id, this.armedAt);
-    return Math.max(earliestAt, Math.min(this.timeoutAt, this.lossProbeAt));
+    const waitMs = pressure.isRuledOut ? 0 : pressure.retryMs(this.id, this.armedAt);
+    return Math.max(this.armedAt + waitMs, Math.min(this.timeoutAt, this.lossProbeAt));
   }
 
   get isTimeoutArmed(): boolean {

@@ -67,6 +67,12 @@ export class Speculation {
     return this.planned !== undefined;
   }
 
+  /** Whether the path is known to be too near for a search to pay, and none is planned. */
+  get isNeedless(): boolean {
+    const { usualMs } = this.selector.delay;
+    return !this.isSearching && usualMs !== undefined && this.search.rulesOutShortcut(usualMs);
+  }
+
   /**
    * Call before a message of the application. Returns whether its first frame can go ahead of a handshake, as early data
    * or on the zone route.
