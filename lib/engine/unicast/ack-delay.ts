@@ -33,13 +33,14 @@ export class AckAllowance {
   private normalUntil = 0;
   private delayedUntil = 0;
 
-  /** Nothing is in flight. */
-  reset(): void {
+  /** Call before a message that finds nothing in flight. */
+  restart(wanted: AckDelay, now: number): void {
     this.normalUntil = 0;
     this.delayedUntil = 0;
+    this.request(wanted, 0, now);
   }
 
-  /** Call before a message. Returns whether acks are now due sooner. */
+  /** Call before any other message. Returns whether acks are now due sooner. */
   request(wanted: AckDelay, acked: number, now: number): boolean {
     const before = this.mode;
     if (acked < this.normalUntil) this.mode = 'normal';

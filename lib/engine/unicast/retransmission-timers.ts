@@ -111,6 +111,7 @@ export class RetransmissionTimers {
    */
   private isAnythingFull(now: number): boolean {
     const { pressure } = this.context;
-    return pressure.level(now) >= PressureLevel.starved || this.path.progressAt - pressure.congestedAt < CONGESTION_MS;
+    const isStarved = !pressure.isRuledOut && pressure.level(now) >= PressureLevel.starved;
+    return isStarved || this.path.progressAt - pressure.congestedAt < CONGESTION_MS;
   }
 }

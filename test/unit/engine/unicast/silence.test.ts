@@ -222,8 +222,7 @@ describe('an ack allowance', () => {
   it.each(['normal', 'delayed'])('forgets a %s message when nothing is in flight', mode => {
     const acks = new AckAllowance();
     acks.record(mode, 100);
-    acks.reset();
-    acks.request('deferred', 0, 0);
+    acks.restart('deferred', 0);
     expect(acks.mode).toBe('deferred');
   });
 
