@@ -89,17 +89,18 @@ export class SendHistory {
   }
 
   private push(now: number): void {
-    if (this.count === this.capacity) while (this.count > 0 && this.oldest(TIME) < now - MARK_MS) this.forgetFirst();
-    if (this.count === MAX_MARKS) this.forgetFirst();
-    else if (this.count === this.capacity) this.grow();
+    if (this.count === this.capacity) this.makeRoom(now);
     const at = this.offsetOf(this.count);
     this.count++;
     this.ring[at + TIME] = now;
     this.ring[at + LATE] = 0;
   }
 
-  /** In two copies of a full ring, the marks follow the head without wrapping. */
-  private grow(): void {
+  private makeRoom(now: number): void {
+    while (this.count > 0 && this.oldest(TIME) < now - MARK_MS) this.forgetFirst();
+    if (this.count < this.capacity) return;
+    if (this.count === MAX_MARKS) return this.forgetFirst();
+    // In two copies of a full ring, the marks follow the head without wrapping.
     this.ring = Float64Array.of(...this.ring, ...this.ring);
     this.capacity *= 2;
   }

@@ -28,9 +28,8 @@ export class ReplayWindow {
   /** Marks a counter which `check` found fresh, once its packet has proved authentic. */
   accept(counter: number): void {
     if (counter > this.highest) {
-      const from = this.highest < 0 ? -1 : this.highest >>> 5;
-      const to = counter >>> 5;
-      const steps = to - from < RING_WORDS ? to - from : RING_WORDS;
+      const from = Math.floor(this.highest / WORD_BITS);
+      const steps = Math.min((counter >>> 5) - from, RING_WORDS);
       for (let i = 1; i <= steps; i++) this.ring[(from + i) & (RING_WORDS - 1)] = 0;
       this.highest = counter;
     }

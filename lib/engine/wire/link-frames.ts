@@ -55,16 +55,10 @@ export function readHeartbeat(reader: MessagePackReader): Heartbeat | undefined 
 
 /** `[16, session, counter, received, arrived, window, waited?]` */
 export function writeReport(writer: MessagePackWriter, report: ReportFrame): Uint8Array {
-  writer.reset();
-  writer.array(report.waitedMs > 0 ? 7 : 6);
-  writer.uint(Frame.report);
-  writer.uint(report.session);
-  writer.uint(report.counter);
-  writer.uint(report.received);
-  writer.uint(toMicroseconds(report.arrivedAt));
-  writer.uint(report.window);
-  if (report.waitedMs > 0) writer.uint(toMicroseconds(report.waitedMs));
-  return writer.take();
+  const { session, counter, received, arrivedAt, window, waitedMs } = report;
+  const elements = [Frame.report, session, counter, received, toMicroseconds(arrivedAt), window];
+  if (waitedMs > 0) elements.push(toMicroseconds(waitedMs));
+  return writer.frame(elements);
 }
 
 /** Reads the frame to its end. */
@@ -75,7 +69,7 @@ export function readReport(reader: MessagePackReader, length: number): ReportFra
     received: reader.uint(),
     arrivedAt: reader.uint() / 1_000,
     window: reader.uint(),
-    waitedMs: readWaited(reader, length - FIXED_ELEMENTS[Frame.report]!),
+    waitedMs: reader.optionalUint(length - FIXED_ELEMENTS[Frame.report]!) / 1_000,
   };
   return reader.failed ? undefined : report;
 }
@@ -86,17 +80,9 @@ export function readHeartbeatReply(reader: MessagePackReader, length: number): H
     token: reader.uint(),
     roles: reader.uint(),
     digest: reader.uint(),
-    waitedMs: readWaited(reader, length - FIXED_ELEMENTS[Frame.heartbeatReply]!),
+    waitedMs: reader.optionalUint(length - FIXED_ELEMENTS[Frame.heartbeatReply]!) / 1_000,
   };
   return reader.failed ? undefined : reply;
-}
-
-/** Reads the optional elements of an answer. `waited` is absent if it is 0. */
-function readWaited(reader: MessagePackReader, elements: number): number {
-  if (elements <= 0) return 0;
-  const waitedMs = reader.uint() / 1_000;
-  reader.skip(elements - 1);
-  return waitedMs;
 }
 
 function toMicroseconds(ms: number): number {

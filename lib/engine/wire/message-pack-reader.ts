@@ -49,6 +49,14 @@ export class MessagePackReader {
     return this.fail();
   }
 
+  /** Reads the first of a frame's remaining elements, or returns 0 if there are none. Skips the others. */
+  optionalUint(remaining: number): number {
+    if (remaining <= 0) return 0;
+    const value = this.uint();
+    this.skip(remaining - 1);
+    return value;
+  }
+
   /** The first byte of the next value, which is the value itself for an integer below 128. Consumes nothing. */
   peek(): number | undefined {
     return this.buffer[this.position];

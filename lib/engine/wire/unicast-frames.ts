@@ -57,10 +57,8 @@ export interface UnicastAck {
   readonly delaySeconds?: number;
 }
 
-export function writeUnicastData(
-  writer: MessagePackWriter,
-  { number, base, offset, bytes, ackMode }: UnicastData,
-): void {
+export function writeUnicastData(writer: MessagePackWriter, data: UnicastData): void {
+  const { number, base, offset, bytes, ackMode } = data;
   const mode = ACK_MODES.indexOf(ackMode);
   writer.array(mode > 0 ? 6 : 5);
   writer.uint(Frame.unicastData);
@@ -85,15 +83,12 @@ export function readUnicastData(reader: MessagePackReader, length = 5): UnicastD
   const offset = base + reader.uint();
   const bytes = reader.bytes();
   if (bytes.length === 0 || !Number.isSafeInteger(offset + bytes.length)) reader.fail();
-  const ackMode = ACK_MODES[readOptional(reader, length - 5)] ?? 'normal';
+  const ackMode = ACK_MODES[reader.optionalUint(length - 5)] ?? 'normal';
   return reader.failed ? undefined : { number, base, offset, bytes, ackMode };
 }
 
-export function writeUnicastAck(
-  writer: MessagePackWriter,
-  { number, offset, ranges, lag = 0, hasLost }: UnicastAck,
-  delaySeconds = 0,
-): void {
+export function writeUnicastAck(writer: MessagePackWriter, ack: UnicastAck, delaySeconds = 0): void {
+  const { number, offset, ranges, lag = 0, hasLost } = ack;
   const direct = 2 * Math.min(lag, 2 ** 30) + (hasLost ? 1 : 0);
   const optional = delaySeconds > 0 ? 2 : Number(direct > 0);
   writer.array(4 + optional);
@@ -117,17 +112,10 @@ export function readUnicastAck(reader: MessagePackReader, elements = 4): Unicast
   while (ranges.length < length && !reader.failed) ranges.push((end += reader.uint()));
   if (!Number.isSafeInteger(end)) reader.fail();
   const direct = elements > 4 ? reader.uint() : 0;
-  const delaySeconds = readOptional(reader, elements - 5);
+  const delaySeconds = reader.optionalUint(elements - 5);
   return reader.failed
     ? undefined
     : { number, offset, ranges, lag: Math.floor(direct / 2), hasLost: direct % 2 > 0, delaySeconds };
-}
-
-/** Reads the first of the remaining elements, or 0, and skips the others. */
-function readOptional(reader: MessagePackReader, remaining: number): number {
-  const value = remaining > 0 ? reader.uint() : 0;
-  for (let i = 1; i < remaining; i++) reader.skip();
-  return value;
 }
 
 export function writeRelayed(writer: MessagePackWriter, { from, to, flags, frame }: Relayed): Uint8Array {
