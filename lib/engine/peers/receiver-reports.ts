@@ -1,8 +1,8 @@
 import type { EngineContext } from '../context/engine-context.js';
-import type { Session } from '../crypto/session.js';
 import { readReport, writeReport } from '../wire/link-frames.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { Priority } from './outbox.js';
+import type { Packet } from './packet.js';
 import type { PeerTable } from './peer-table.js';
 import type { Peer } from './peer.js';
 
@@ -26,23 +26,16 @@ export class ReceiverReports {
     private readonly peers: PeerTable,
   ) {}
 
-  /** `[15]`, in the packet with this counter of this session, which may have waited for this host for `waitedMs`. */
-  onRequest(peer: Peer, session: Session, counter: number, now: number, waitedMs = 0): void {
+  /** `[15]` */
+  onRequest(peer: Peer, { session, counter, waitedMs }: Packet, now: number): void {
     const isNew = now - peer.reportRequestedAt >= ACTIVE_SENDER_MS;
     peer.reportRequestedAt = now;
     this.count(isNew ? -Infinity : this.countedAt, now);
     const { writer, options, overload } = this.context;
     const capacity = options.receiveBufferBytes * overload.windowRatio(now);
     const window = Math.floor(capacity / this.senders);
-    const report = {
-      session: session.index,
-      counter,
-      received: session.receivedCount,
-      arrivedAt: now,
-      window,
-      waitedMs,
-    };
-    this.peers.send(peer, Priority.control, writeReport(writer, report));
+    const counts = { session: session.index, counter, received: session.receivedCount };
+    this.peers.send(peer, Priority.control, writeReport(writer, { ...counts, arrivedAt: now, window, waitedMs }));
   }
 
   /** `[16, session, counter, received, arrived, window, waited?]`, which has `length` elements and is read to its end. */

@@ -19,6 +19,12 @@ export const ENVELOPE_OVERHEAD = ENVELOPE_NONCE_BYTES + BOX_TAG_BYTES;
 export const MIN_HANDSHAKE_DATAGRAM = 100;
 export const MAX_HANDSHAKE_DATAGRAM = 1_500;
 
+/** What a received envelope was sealed with. */
+export interface Seal {
+  readonly key: PreSharedKey;
+  readonly nonce: Uint8Array;
+}
+
 /** An envelope being written: the nonce is drawn, the body is zero. */
 interface OpenEnvelope {
   readonly datagram: Uint8Array;

@@ -148,17 +148,17 @@ export class Handshakes {
     const body = this.body.subarray(0, datagram.length - ENVELOPE_OVERHEAD);
     const key = openEnvelope(datagram, body, this.keyring.keys);
     if (key === undefined) return 'undecryptable';
-    const nonce = datagram.subarray(0, ENVELOPE_NONCE_BYTES);
+    const seal = { key, nonce: datagram.subarray(0, ENVELOPE_NONCE_BYTES) };
     // Each decoder refuses the other types by their first byte.
     const ohai = decodeOhai(body);
     if (ohai !== undefined) return this.initiator.receiveOhai(now, ohai, key);
     const okBoss = decodeOkBoss(body);
-    if (okBoss !== undefined) return this.responder.receiveOkBoss(now, from, okBoss, key, nonce);
+    if (okBoss !== undefined) return this.responder.receiveOkBoss(now, from, okBoss, seal);
     const goTeam = decodeGoTeam(body);
-    if (goTeam !== undefined) return this.initiator.receiveGoTeam(now, goTeam, key, nonce);
+    if (goTeam !== undefined) return this.initiator.receiveGoTeam(now, goTeam, seal);
     const hello = decodeHello(body);
     if (hello === undefined) return 'malformed';
-    const drop = this.responder.receiveHello(now, from, hello, key, nonce);
+    const drop = this.responder.receiveHello(now, from, hello, seal);
     if (drop === 'self') this.initiator.noticeOwnHello(hello);
     return drop;
   }

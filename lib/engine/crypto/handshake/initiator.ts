@@ -6,7 +6,7 @@ import { randomUnit } from '../../base/random.js';
 import sodium from '../../base/sodium.cjs';
 import { goTeamKey, handshakeSecret, helloMac, ohaiMac, okBossKey, transcriptHash } from '../key-schedule.js';
 import type { Keyring, PreSharedKey } from '../keyring.js';
-import { BOX_TAG_BYTES, openInnerBox, sealEnvelope, sealInnerBox, startEnvelope } from './envelope.js';
+import { BOX_TAG_BYTES, openInnerBox, type Seal, sealEnvelope, sealInnerBox, startEnvelope } from './envelope.js';
 import type { DialResult, HandshakeDrop, HandshakeFailure, HandshakeOptions } from './handshake-events.js';
 import {
   encodeCore,
@@ -161,7 +161,7 @@ export class Initiator {
   }
 
   /** Ends the handshake with a session. */
-  receiveGoTeam(now: number, goTeam: GoTeam, key: PreSharedKey, nonce: Uint8Array): HandshakeDrop | undefined {
+  receiveGoTeam(now: number, goTeam: GoTeam, { key, nonce }: Seal): HandshakeDrop | undefined {
     const pending = this.byIndex.get(goTeam.index);
     if (pending === undefined) return 'unknown_handshake';
     if (pending.step !== 'okboss_sent') return 'unexpected';

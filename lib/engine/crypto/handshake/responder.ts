@@ -17,7 +17,7 @@ import {
 import type { PreSharedKey } from '../keyring.js';
 import { AnsweredHellos, MAX_ANSWERED_HELLOS } from './answered-hellos.js';
 import { COOKIE_LIFETIME_MS, type CookieEpoch, CookieEpochs } from './cookie.js';
-import { BOX_TAG_BYTES, openInnerBox, sealEnvelope, sealInnerBox, startEnvelope } from './envelope.js';
+import { BOX_TAG_BYTES, openInnerBox, type Seal, sealEnvelope, sealInnerBox, startEnvelope } from './envelope.js';
 import type { HandshakeDrop, HandshakeOptions } from './handshake-events.js';
 import {
   encodeGoTeam,
@@ -63,13 +63,7 @@ export class Responder {
   }
 
   /** Answers a Hello with an Ohai. Cheapest checks first; only an answered Hello leaves a trace. */
-  receiveHello(
-    now: number,
-    from: Endpoint,
-    hello: Hello,
-    key: PreSharedKey,
-    nonce: Uint8Array,
-  ): HandshakeDrop | undefined {
+  receiveHello(now: number, from: Endpoint, hello: Hello, { key, nonce }: Seal): HandshakeDrop | undefined {
     if (!sodium.sodium_memcmp(hello.mac, helloMac(key.mac, hello.bytes))) return 'bad_mac';
     if (hello.nodeId === this.options.nodeId) return 'self';
     if (!this.isWithinClockSkewLimit(hello.timestamp)) return 'clock_skew';
@@ -94,13 +88,7 @@ export class Responder {
   }
 
   /** Creates a session from an OkBoss. The cookie is verified before any expensive step. */
-  receiveOkBoss(
-    now: number,
-    from: Endpoint,
-    okBoss: OkBoss,
-    key: PreSharedKey,
-    nonce: Uint8Array,
-  ): HandshakeDrop | undefined {
+  receiveOkBoss(now: number, from: Endpoint, okBoss: OkBoss, { key, nonce }: Seal): HandshakeDrop | undefined {
     const age = Math.floor(now) - okBoss.sentAt;
     if (!(age >= 0 && age < COOKIE_LIFETIME_MS)) return 'stale';
     const epoch = this.epochs.find(now, okBoss.epoch);

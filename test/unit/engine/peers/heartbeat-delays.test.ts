@@ -33,7 +33,12 @@ beforeEach(() => start());
 
 function receive(roles, now = 0) {
   peer.lastReceivedAt = now;
-  heartbeats.onHeartbeat(peer, frameReader([Frame.heartbeat, 7, roles, 1]).reader, peer.current, ++counter, now);
+  heartbeats.onHeartbeat(
+    peer,
+    frameReader([Frame.heartbeat, 7, roles, 1]).reader,
+    { session: peer.current, counter: ++counter, waitedMs: 0 },
+    now,
+  );
 }
 
 function reply(roles, now, token = peer.heartbeat.unanswered.latest) {
@@ -42,8 +47,7 @@ function reply(roles, now, token = peer.heartbeat.unanswered.latest) {
     peer,
     frameReader([Frame.heartbeatReply, token, roles, 1]).reader,
     4,
-    peer.current,
-    ++counter,
+    { session: peer.current, counter: ++counter, waitedMs: 0 },
     now,
   );
 }

@@ -90,14 +90,14 @@ function hear(peer: Peer, now: number): void {
 function receive(peer: Peer, roles: number, now: number, packet = ++counter, type: number = Frame.heartbeat): void {
   hear(peer, now);
   const { reader } = frameReader([type, 77, roles, 1]);
-  heartbeats.onHeartbeat(peer, reader, peer.current, packet, now);
+  heartbeats.onHeartbeat(peer, reader, { session: peer.current, counter: packet, waitedMs: 0 }, now);
 }
 
 /** The peer answers our latest heartbeat. */
 function answer(peer: Peer, roles: number, now: number, token = peer.heartbeat.unanswered.latest): void {
   hear(peer, now);
   const { reader, length } = frameReader([Frame.heartbeatReply, token, roles, 1]);
-  heartbeats.onReply(peer, reader, length, peer.current, ++counter, now);
+  heartbeats.onReply(peer, reader, length, { session: peer.current, counter: ++counter, waitedMs: 0 }, now);
 }
 
 function asFeed(peer: Peer, now: number): void {
@@ -186,13 +186,18 @@ describe('a heartbeat', () => {
     const peer = lab.meet(1, { isSubscriber: true });
     heartbeats.ping(peer, 0);
     const { reader, length } = frameReader([Frame.heartbeatReply, peer.heartbeat.unanswered.latest, 0, 1, 50_000]);
-    heartbeats.onReply(peer, reader, length, peer.current, ++counter, 80, 20);
+    heartbeats.onReply(peer, reader, length, { session: peer.current, counter: ++counter, waitedMs: 20 }, 80);
     expect([peer.roundTrip.lastMs, peer.roundTrip.lastNetMs]).toEqual([80, 10]);
   });
 
   it('is answered with how long it may have waited', () => {
     const peer = lab.meet(1);
-    heartbeats.onHeartbeat(peer, frameReader([Frame.heartbeat, 77, 0, 1]).reader, peer.current, ++counter, 80, 50);
+    heartbeats.onHeartbeat(
+      peer,
+      frameReader([Frame.heartbeat, 77, 0, 1]).reader,
+      { session: peer.current, counter: ++counter, waitedMs: 50 },
+      80,
+    );
     expect(framesTo(peer).find(([type]) => type === Frame.heartbeatReply)![4]).toBe(50_000);
   });
 
@@ -548,7 +553,12 @@ describe('a subscriber', () => {
     const before = peer.current;
     lab.peers.attach(lab.session(peer.id, 100), peer.endpoint, peer.zone, 100);
     receive(peer, Role.feed, 100, 0);
-    heartbeats.onHeartbeat(peer, frameReader([Frame.heartbeat, 1, 0, 1]).reader, before, 1_000, 200);
+    heartbeats.onHeartbeat(
+      peer,
+      frameReader([Frame.heartbeat, 1, 0, 1]).reader,
+      { session: before, counter: 1_000, waitedMs: 0 },
+      200,
+    );
     expect(peer.roles.isSubscriber).toBe(true);
   });
 });

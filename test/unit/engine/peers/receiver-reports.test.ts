@@ -29,24 +29,24 @@ describe('a request for a report', () => {
 
   it('is answered at once with what arrived, and when', () => {
     peer.current.receivedCount = 40;
-    reports.onRequest(peer, peer.current, 41, 123.456);
+    reports.onRequest(peer, { session: peer.current, counter: 41, waitedMs: 0 }, 123.456);
     expect(framesTo(peer)).toEqual([[Frame.report, peer.current.index, 41, 40, 123_456, BUFFER]]);
   });
 
   it('is answered with how long it may have waited, if it did', () => {
-    reports.onRequest(peer, peer.current, 0, 100, 12.5);
+    reports.onRequest(peer, { session: peer.current, counter: 0, waitedMs: 12.5 }, 100);
     expect(framesTo(peer)[0].slice(4)).toEqual([100_000, BUFFER, 12_500]);
   });
 
   it('is answered for the session in which it came', () => {
     const session = lab.session(peer.id);
-    reports.onRequest(peer, session, 0, 0);
+    reports.onRequest(peer, { session, counter: 0, waitedMs: 0 }, 0);
     expect(framesTo(peer)[0]![1]).toBe(session.index);
   });
 });
 
 const windowOf = (asker: Peer, now: number) => {
-  reports.onRequest(asker, asker.current, 0, now);
+  reports.onRequest(asker, { session: asker.current, counter: 0, waitedMs: 0 }, now);
   return framesTo(asker)[0]![5];
 };
 
