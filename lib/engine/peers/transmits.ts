@@ -42,7 +42,7 @@ export class Transmits {
   next(now: number, takesRuns: boolean): Transmit | undefined {
     const { peers, runs } = this;
     if (runs.length > 0) return runs.shift();
-    const first = this.handshakes.transmits.shift();
+    const first = this.handshakes.outbox.transmits.shift();
     if (first !== undefined) return { to: first.to, datagram: this.counted(first.datagram), segmentBytes: undefined };
     for (let peer = peers.dequeue(); peer !== undefined; peer = peers.dequeue()) {
       // The frames of a unicast message need no padding, so their runs pay at any rate.

@@ -68,10 +68,18 @@ export class Insider {
   }
 
   private drain(): void {
-    for (let out = this.handshakes.transmits.shift(); out !== undefined; out = this.handshakes.transmits.shift()) {
+    for (
+      let out = this.handshakes.outbox.transmits.shift();
+      out !== undefined;
+      out = this.handshakes.outbox.transmits.shift()
+    ) {
       this.network.send(this.endpoint, out.to, out.datagram);
     }
-    for (let event = this.handshakes.nextEvent(); event !== undefined; event = this.handshakes.nextEvent()) {
+    for (
+      let event = this.handshakes.outbox.events.shift();
+      event !== undefined;
+      event = this.handshakes.outbox.events.shift()
+    ) {
       if (event.type === 'established') this.session = event.session;
     }
   }

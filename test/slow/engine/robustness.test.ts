@@ -40,8 +40,8 @@ function busyNode() {
 
 function drain(node: LabNode): number {
   let answers = 0;
-  while (node.handshakes.transmits.shift() !== undefined) answers++;
-  while (node.handshakes.nextEvent() !== undefined);
+  while (node.handshakes.outbox.transmits.shift() !== undefined) answers++;
+  while (node.handshakes.outbox.events.shift() !== undefined);
   return answers;
 }
 

@@ -9,14 +9,7 @@ import {
   MIN_HANDSHAKE_DATAGRAM,
   openEnvelope,
 } from './envelope.js';
-import {
-  type DialResult,
-  HANDSHAKE_DROPS,
-  type HandshakeDrop,
-  type HandshakeEvent,
-  type HandshakeOptions,
-  type HandshakeTransmit,
-} from './handshake-events.js';
+import { type DialResult, HANDSHAKE_DROPS, type HandshakeDrop, type HandshakeOptions } from './handshake-events.js';
 import { decodeGoTeam, decodeHello, decodeOhai, decodeOkBoss } from './handshake-messages.js';
 import { HandshakeOutbox } from './handshake-outbox.js';
 import { Initiator } from './initiator.js';
@@ -31,12 +24,11 @@ export class Handshakes {
   readonly drops = Object.fromEntries(HANDSHAKE_DROPS.map(reason => [reason, 0])) as Record<HandshakeDrop, number>;
   /** When to call `timeout()`. Each command and each readable datagram brings it up to date. */
   deadline = Infinity;
-  /** The datagrams to send, oldest first. The caller takes them out. */
-  readonly transmits: HandshakeTransmit[];
+  /** The caller takes the datagrams and the events out. */
+  readonly outbox = new HandshakeOutbox();
 
   private keyring: Keyring;
   private readonly sessions: SessionTable;
-  private readonly outbox = new HandshakeOutbox();
   private readonly initiator: Initiator;
   private readonly responder: Responder;
   private readonly body = new Uint8Array(MAX_HANDSHAKE_DATAGRAM - ENVELOPE_OVERHEAD);
@@ -50,7 +42,6 @@ export class Handshakes {
     this.sessions.setKeyring(options.keyring);
     this.initiator = new Initiator(options, this.outbox);
     this.responder = new Responder(options, this.outbox);
-    this.transmits = this.outbox.transmits;
   }
 
   /** How many dials are pending. */
@@ -117,10 +108,6 @@ export class Handshakes {
     if (now < this.deadline) return;
     this.initiator.timeout(now);
     this.updateDeadline();
-  }
-
-  nextEvent(): HandshakeEvent | undefined {
-    return this.outbox.events.shift();
   }
 
   /** Changes the accepted keys. Dials under a key that is gone begin again with the new primary. */

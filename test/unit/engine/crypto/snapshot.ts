@@ -48,8 +48,12 @@ export function dropOf(node: LabNode, from: Endpoint, datagram: Uint8Array): str
   if (reason === undefined) return 'not dropped';
   drops[reason]++;
   if (JSON.stringify(node.handshakes.drops) !== JSON.stringify(drops)) return `${reason}, but miscounted`;
-  if (node.handshakes.transmits.shift() !== undefined) return `${reason}, but answered`;
-  for (let event = node.handshakes.nextEvent(); event !== undefined; event = node.handshakes.nextEvent()) {
+  if (node.handshakes.outbox.transmits.shift() !== undefined) return `${reason}, but answered`;
+  for (
+    let event = node.handshakes.outbox.events.shift();
+    event !== undefined;
+    event = node.handshakes.outbox.events.shift()
+  ) {
     // A drop may only emit the two warning events.
     if (event.type !== reason) return `${reason}, but with the event ${event.type}`;
     node.events.push({ ...event, at: node.lab.now });

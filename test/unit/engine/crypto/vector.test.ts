@@ -58,16 +58,16 @@ function run() {
   });
 
   expect(initiator.dial(now, responderAddress)).toBe('started');
-  const hello = initiator.transmits.shift()!.datagram;
+  const hello = initiator.outbox.transmits.shift()!.datagram;
   expect(responder.receive(now, initiatorAddress, hello)).toBeUndefined();
-  const ohai = responder.transmits.shift()!.datagram;
+  const ohai = responder.outbox.transmits.shift()!.datagram;
   expect(initiator.receive(now, responderAddress, ohai)).toBeUndefined();
-  const okBoss = initiator.transmits.shift()!.datagram;
+  const okBoss = initiator.outbox.transmits.shift()!.datagram;
   expect(responder.receive(now, initiatorAddress, okBoss)).toBeUndefined();
-  const goTeam = responder.transmits.shift()!.datagram;
+  const goTeam = responder.outbox.transmits.shift()!.datagram;
   expect(initiator.receive(now, responderAddress, goTeam)).toBeUndefined();
-  const initiatorSession = established(initiator.nextEvent());
-  const responderSession = established(responder.nextEvent());
+  const initiatorSession = established(initiator.outbox.events.shift());
+  const responderSession = established(responder.outbox.events.shift());
   // The published datagram has counter 1: it is the initiator's second, after an empty keep-alive.
   expect(initiatorSession.session.seal(new Uint8Array(24), 0, now)).toBe(24);
   const data = new Uint8Array(26);

@@ -75,7 +75,11 @@ function exchange(a: Side, b: Side, now = 0): void {
       [b, a],
     ] as const) {
       const { handshakes } = from.connectionSetup;
-      for (let out = handshakes.transmits.shift(); out !== undefined; out = handshakes.transmits.shift()) {
+      for (
+        let out = handshakes.outbox.transmits.shift();
+        out !== undefined;
+        out = handshakes.outbox.transmits.shift()
+      ) {
         isQuiet = false;
         to.connectionSetup.receive(from.endpoint, out.datagram, now);
       }
@@ -201,7 +205,7 @@ describe('an unauthenticated sender', () => {
 function giveUp(side: Side): void {
   while (countDials(side.connectionSetup.handshakes) > 0) {
     side.connectionSetup.timeout(side.connectionSetup.handshakes.deadline);
-    while (side.connectionSetup.handshakes.transmits.shift() !== undefined);
+    while (side.connectionSetup.handshakes.outbox.transmits.shift() !== undefined);
   }
 }
 

@@ -150,7 +150,7 @@ describe('a GoTeam', () => {
     const second = { initiator, responder: lab.node() };
     const bytes = takeGoTeam(second, takeOkBoss(second, takeOhai(second, takeHello(second))));
     expect(initiator.handshakes.receive(lab.now, second.responder.endpoint, bytes)).toBe('table_full');
-    expect(initiator.handshakes.nextEvent()).toMatchObject({ type: 'failed', reason: 'table_full' });
+    expect(initiator.handshakes.outbox.events.shift()).toMatchObject({ type: 'failed', reason: 'table_full' });
     expect(countDials(initiator.handshakes)).toBe(0);
     checkHandshakes(initiator.handshakes);
   });

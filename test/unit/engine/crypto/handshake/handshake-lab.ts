@@ -99,10 +99,18 @@ export class LabNode {
 
   /** Takes all output. As an initiator it answers a GoTeam with an empty packet, as the engine does. */
   drain(): void {
-    for (let t = this.handshakes.transmits.shift(); t !== undefined; t = this.handshakes.transmits.shift()) {
+    for (
+      let t = this.handshakes.outbox.transmits.shift();
+      t !== undefined;
+      t = this.handshakes.outbox.transmits.shift()
+    ) {
       this.lab.transmit(this.endpoint, t.to, t.datagram);
     }
-    for (let event = this.handshakes.nextEvent(); event !== undefined; event = this.handshakes.nextEvent()) {
+    for (
+      let event = this.handshakes.outbox.events.shift();
+      event !== undefined;
+      event = this.handshakes.outbox.events.shift()
+    ) {
       this.events.push({ ...event, at: this.lab.now });
       if (event.type === 'established' && event.session.role === 'initiator') this.send(event.session, event.endpoint);
     }

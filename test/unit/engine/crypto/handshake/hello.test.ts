@@ -22,16 +22,16 @@ const dropped = (datagram: Uint8Array) => dropOf(stage.responder, stage.initiato
 const answered = (datagram: Uint8Array) => {
   const { responder, initiator } = stage;
   const drop = responder.handshakes.receive(responder.lab.now, initiator.endpoint, datagram);
-  return drop === undefined && responder.handshakes.transmits.shift() !== undefined;
+  return drop === undefined && responder.handshakes.outbox.transmits.shift() !== undefined;
 };
 
 describe('a Hello', () => {
   it('is answered with an Ohai to where it came from, and nothing else', () => {
     const { responder, initiator } = stage;
     expect(responder.handshakes.receive(responder.lab.now, initiator.endpoint, hello)).toBeUndefined();
-    expect(responder.handshakes.transmits.shift()!.to).toEqual(initiator.endpoint);
-    expect(stage.responder.handshakes.transmits.shift()).toBeUndefined();
-    expect(stage.responder.handshakes.nextEvent()).toBeUndefined();
+    expect(responder.handshakes.outbox.transmits.shift()!.to).toEqual(initiator.endpoint);
+    expect(stage.responder.handshakes.outbox.transmits.shift()).toBeUndefined();
+    expect(stage.responder.handshakes.outbox.events.shift()).toBeUndefined();
     expect(stage.responder.sessions.size).toBe(0);
   });
 
@@ -44,7 +44,7 @@ describe('a Hello', () => {
       expect(bytes.length).toBeGreaterThanOrEqual(168);
       expect(bytes.length).toBeLessThanOrEqual(231);
       responder.handshakes.receive(lab.now, pair.initiator.endpoint, bytes);
-      expect(responder.handshakes.transmits.shift()!.datagram.length).toBeLessThanOrEqual(bytes.length);
+      expect(responder.handshakes.outbox.transmits.shift()!.datagram.length).toBeLessThanOrEqual(bytes.length);
     }
   });
 
@@ -173,7 +173,7 @@ describe('the clock skew limit', () => {
     const skews = [];
     for (let second = 0; second < 25; second++) {
       responder.handshakes.receive(lab.now, initiator.endpoint, helloAt(NOW + second * 1000 + 90_000));
-      const event = responder.handshakes.nextEvent();
+      const event = responder.handshakes.outbox.events.shift();
       if (event?.type === 'clock_skew') skews.push([second, event.skewMs, event.endpoint]);
       lab.now += 1000;
     }
@@ -202,7 +202,7 @@ describe('too many Hellos', () => {
     const { responder, initiator } = stage;
     for (let i = 0; i < 255; i++) expect(answered(helloAt(NOW))).toBe(true);
     expect(dropOf(responder, initiator.endpoint, helloAt(NOW))).toMatch(/^prefix_limited/);
-    expect(responder.handshakes.transmits.shift()).toBeUndefined();
+    expect(responder.handshakes.outbox.transmits.shift()).toBeUndefined();
   });
 
   it('from everywhere are dropped above 1,000 a second', () => {
@@ -211,7 +211,7 @@ describe('too many Hellos', () => {
     for (let i = 0; i < 1100; i++) {
       const from = { address: `10.1.${i >>> 8}.${i & 255}`, port: 7000 };
       if (responder.handshakes.receive(responder.lab.now, from, helloAt(NOW)) === undefined) answers++;
-      responder.handshakes.transmits.shift();
+      responder.handshakes.outbox.transmits.shift();
     }
     expect(answers).toBe(1000);
     expect(responder.handshakes.drops.rate_limited).toBe(100);
@@ -233,7 +233,7 @@ describe('datagrams that fit no key', () => {
     const told = [];
     for (let second = 0; second < 25; second++) {
       responder.handshakes.receive(responder.lab.now, initiator.endpoint, noise);
-      const event = responder.handshakes.nextEvent();
+      const event = responder.handshakes.outbox.events.shift();
       if (event !== undefined) told.push([second, event.type]);
       responder.lab.now += 1000;
     }
@@ -243,6 +243,6 @@ describe('datagrams that fit no key', () => {
 
   it('are not reported when too short for a handshake', () => {
     stage.responder.handshakes.receive(START, stage.initiator.endpoint, new Uint8Array(99));
-    expect(stage.responder.handshakes.nextEvent()).toBeUndefined();
+    expect(stage.responder.handshakes.outbox.events.shift()).toBeUndefined();
   });
 });

@@ -141,11 +141,15 @@ export function answer(node: LabNode, from: Endpoint, datagram: Uint8Array): Uin
 
 export function take(node: LabNode): Uint8Array {
   takeEvents(node);
-  return node.handshakes.transmits.shift()!.datagram;
+  return node.handshakes.outbox.transmits.shift()!.datagram;
 }
 
 export function takeEvents(node: LabNode): void {
-  for (let event = node.handshakes.nextEvent(); event !== undefined; event = node.handshakes.nextEvent()) {
+  for (
+    let event = node.handshakes.outbox.events.shift();
+    event !== undefined;
+    event = node.handshakes.outbox.events.shift()
+  ) {
     node.events.push({ ...event, at: node.lab.now });
   }
 }

@@ -43,7 +43,7 @@ describe('an Ohai', () => {
   it('is answered with an OkBoss to the address that was dialled', () => {
     const elsewhere = { address: '192.0.2.7', port: 1 };
     expect(stage.initiator.handshakes.receive(stage.initiator.lab.now, elsewhere, ohai)).toBeUndefined();
-    expect(stage.initiator.handshakes.transmits.shift()!.to).toEqual(stage.responder.endpoint);
+    expect(stage.initiator.handshakes.outbox.transmits.shift()!.to).toEqual(stage.responder.endpoint);
   });
 
   it('cut short at any length is dropped', () => {
@@ -104,7 +104,7 @@ describe('an Ohai', () => {
     expect(first.length).toBeGreaterThan(0);
     lab.now += 10_000;
     initiator.handshakes.timeout(lab.now);
-    while (initiator.handshakes.transmits.shift() !== undefined);
+    while (initiator.handshakes.outbox.transmits.shift() !== undefined);
     expect(dropped(ohai)).toBe('unknown_handshake');
   });
 
@@ -126,7 +126,7 @@ describe('an Ohai', () => {
     const lab = new Lab();
     const [initiator, responder] = [lab.node(), lab.node()];
     expect(initiator.dial(responder, 'f'.repeat(32))).toBe('started');
-    const bytes = initiator.handshakes.transmits.shift()!.datagram;
+    const bytes = initiator.handshakes.outbox.transmits.shift()!.datagram;
     const answer = takeOhai({ initiator, responder }, bytes);
     expect(dropOf(initiator, responder.endpoint, answer)).toBe('wrong_id, but with the event other_answered');
     expect(dropOf(initiator, responder.endpoint, answer)).toBe('wrong_id');
@@ -137,7 +137,7 @@ describe('an Ohai', () => {
     const lab = new Lab();
     const [initiator, responder] = [lab.node(), lab.node()];
     expect(initiator.dial(responder, responder.id)).toBe('started');
-    const answer = takeOhai({ initiator, responder }, initiator.handshakes.transmits.shift()!.datagram);
+    const answer = takeOhai({ initiator, responder }, initiator.handshakes.outbox.transmits.shift()!.datagram);
     expect(takeOkBoss({ initiator, responder }, answer).length).toBeGreaterThanOrEqual(164);
   });
 

@@ -140,7 +140,7 @@ describe('an OkBoss', () => {
   it('after a restart of the responder is dropped', () => {
     const restarted = new Lab(77).node();
     restarted.handshakes.receive(START, stage.initiator.endpoint, takeHello({ ...stage, responder: restarted }));
-    restarted.handshakes.transmits.shift();
+    restarted.handshakes.outbox.transmits.shift();
     const again = tamper(okBoss, key, body => writeUint64(body, 4, START));
     expect(['unknown_epoch', 'bad_cookie']).toContain(
       restarted.handshakes.receive(START, stage.initiator.endpoint, again),
