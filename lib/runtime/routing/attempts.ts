@@ -42,6 +42,10 @@ export abstract class Attempts<Call, Parts extends AttemptsParts> {
     return this.byId.values();
   }
 
+  calls(): Call[] {
+    return Array.from(this.all(), ({ call }) => call);
+  }
+
   /** Skips attempts that a listener ends in the meantime. */
   *to(id: NodeId): Iterable<Attempt<Call>> {
     for (const attempt of [...this.all()].filter(({ member }) => member.id === id)) {

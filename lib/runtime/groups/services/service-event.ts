@@ -35,9 +35,7 @@ export class ServiceEvent implements EventTracker {
   /** Set while it has a place in the log. */
   logged: LoggedEvent | undefined;
   readonly timer = new Timer(() => this.host.expire(this));
-  /** What the caller of a confirmed event awaits. */
-  readonly outcome: Promise<void> | undefined;
-  private caller: { resolve(): void; reject(error: Error): void } | undefined;
+  private readonly caller: PromiseWithResolvers<void> | undefined;
   /** The recipients whose outcome is not known yet. */
   private open = 0;
   /** The recipients outside groups that have not refused the event. */
@@ -56,11 +54,12 @@ export class ServiceEvent implements EventTracker {
     this.emittedAt = host.parts.scheduler.now();
     this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
-    if (confirm) {
-      this.outcome = new Promise((resolve, reject) => {
-        this.caller = { resolve, reject };
-      });
-    }
+    if (confirm) this.caller = Promise.withResolvers();
+  }
+
+  /** What the caller of a confirmed event awaits. */
+  get outcome(): Promise<void> | undefined {
+    return this.caller?.promise;
   }
 
   get bytes(): number {
