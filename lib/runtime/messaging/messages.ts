@@ -99,6 +99,11 @@ export function handlerName(namespace: string, name: string): HandlerName {
   return { namespace, name, fullName, prefix };
 }
 
+/** Only for looking the name up in a catalog, so it can have any length. */
+export function lookupName(namespace: string, name: string): HandlerName {
+  return { namespace, name, fullName: `${namespace}\0${name}`, prefix: NO_BYTES };
+}
+
 function isName(value: unknown): boolean {
   return typeof value === 'string' && fitsBytes(value, MAX_NAME_BYTES);
 }

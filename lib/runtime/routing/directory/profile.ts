@@ -2,6 +2,7 @@ import { NODE_ID_BYTES, type NodeId, put, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTE
 import {
   DRAINING_KEY,
   isStrings,
+  NEST_NAMESPACE,
   parseJson,
   PatternIndex,
   STARTING_NAME,
@@ -61,13 +62,14 @@ export class Catalog {
   }
 
   serves(handler: HandlerName): boolean {
-    if (this.servesExactly(handler.fullName)) return true;
+    if (this.names.has(handler.fullName)) return true;
     this.patterns ??= indexNames(this.patternNames);
     return findPattern(this.patterns, handler) !== undefined;
   }
 
-  servesExactly(fullName: string): boolean {
-    return this.names.has(fullName);
+  /** A wildcard does not count, because it also matches events that were never meant for it. */
+  hasMessagePattern(pattern: string): boolean {
+    return this.names.has(`${NEST_NAMESPACE}\0${pattern}`);
   }
 
   /** Its requests and queue groups. */

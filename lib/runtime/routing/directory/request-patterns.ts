@@ -1,5 +1,5 @@
 import type { GwyhEngine } from '../../../engine/index.js';
-import { GwyhArgumentError, NEST_NAMESPACE } from '../../../shared/index.js';
+import { GwyhArgumentError } from '../../../shared/index.js';
 import type { Messenger } from '../../messaging/messenger.js';
 import type { Directory } from './directory.js';
 import type { Catalog } from './profile.js';
@@ -21,13 +21,8 @@ export class RequestPatterns {
     const { directory, engine, messenger } = this.parts;
     this.catalogs ??= [...new Set(engine.members.map(({ id }) => directory.profileOf(id).catalog))];
     const own = directory.profileOf(messenger.self.id).catalog;
-    return servesExactly(own, pattern) || this.catalogs.some(catalog => servesExactly(catalog, pattern));
+    return own.hasMessagePattern(pattern) || this.catalogs.some(catalog => catalog.hasMessagePattern(pattern));
   }
-}
-
-/** A wildcard does not count, because it also matches events that were never meant for it. */
-export function servesExactly(catalog: Catalog, pattern: string): boolean {
-  return catalog.servesExactly(`${NEST_NAMESPACE}\0${pattern}`);
 }
 
 /** A broker would run the request handler. Whether one replica should do so, or all of them, cannot be known. */
