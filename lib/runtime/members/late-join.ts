@@ -23,7 +23,6 @@ export class LateJoin {
   private joinedAt = -Infinity;
   /** The members that may show a late join, with the time that they had run beside this node by then. */
   private readonly candidates = new Map<Member, number>();
-  private cancelCheck: (() => void) | undefined;
   private hasReported = false;
 
   constructor(
@@ -45,16 +44,11 @@ export class LateJoin {
     const bothRanSince = Math.max(this.startedAt, now - this.host.uptimeOf(member));
     const apartMs = this.joinedAt - bothRanSince;
     if (apartMs <= LATE_JOIN_MS) return;
+    if (this.candidates.size === 0) this.clock.schedule(now + TAG_MS, () => this.check());
     this.candidates.set(member, apartMs);
-    this.cancelCheck ??= this.clock.schedule(now + TAG_MS, () => this.check());
-  }
-
-  stop(): void {
-    this.cancelCheck?.();
   }
 
   private check(): void {
-    this.cancelCheck = undefined;
     const instances = [...this.candidates].filter(([member]) => !this.host.isTool(member));
     this.candidates.clear();
     if (instances.length === 0) return;

@@ -49,10 +49,3 @@ it('a late join is reported once', () => {
   clock.advance(500);
   expect(reports).toEqual([6_000]);
 });
-
-it('a stopped node reports nothing', () => {
-  joinAfter(6_000, { uptimeMs: 60_000 }, { uptimeMs: 60_000 });
-  lateJoin.stop();
-  clock.advance(500);
-  expect(reports).toEqual([]);
-});

@@ -34,7 +34,6 @@ it.each([
 it.each([
   ['it returns', () => change('up')],
   ['it leaves', () => change('left')],
-  ['the node stops', () => departures.stop()],
 ])('a member that is down is not reported if %s', (_, cause) => {
   change('down');
   cause();

@@ -56,7 +56,7 @@ it.each([
 it.each([
   ['it stops lingering', ({ members }) => members[0].become('up'), 4],
   ['its stream is discarded', ({ members }) => (members[0].hasStream = false), 3],
-  ['the node stops', ({ running }) => running.portChecker.stop(), 3],
+  ['the node stops', ({ running }) => running.messaging.scheduler.stop(), 3],
 ])('a lingering member is checked in each interval until %s', (_, end, count) => {
   const { lab, members, checks } = setUp([{}]);
   members[0].become('down');
