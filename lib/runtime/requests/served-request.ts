@@ -102,7 +102,7 @@ export class ServedRequest implements IncomingRequest {
     if (this.isOver) return;
     this.isCancelled = true;
     this.finish(kind, body);
-    if (this.#controller !== undefined) runInCleanContext(abort, this.#controller);
+    if (this.#controller !== undefined) runInCleanContext(controller => controller.abort(), this.#controller);
     for (const listener of this.#listeners ?? []) callListener(this.#sink.parts, listener);
   }
 
@@ -123,8 +123,4 @@ export class ServedRequest implements IncomingRequest {
     if (kind !== undefined) this.#sink.send(this, kind, body);
     this.#sink.remove(this);
   }
-}
-
-function abort(controller: AbortController): void {
-  controller.abort();
 }

@@ -97,12 +97,10 @@ export class Balancer {
   *avoided(now: number): Iterable<[NodeId, AvoidedMember['reason']]> {
     const { candidates } = this;
     const best = new Map<string, { ms: number; failures: number }>();
-    for (const candidate of candidates) {
-      const { ms = Infinity, failures = 1 } = best.get(candidate.member.zone) ?? {};
-      best.set(candidate.member.zone, {
-        ms: Math.min(ms, candidate.measuredMs),
-        failures: Math.min(failures, candidate.recentFailures(now)),
-      });
+    for (const [zone, all] of Map.groupBy(candidates, ({ member }) => member.zone)) {
+      const ms = Math.min(...all.map(each => each.measuredMs));
+      const failures = Math.min(...all.map(each => each.recentFailures(now)));
+      best.set(zone, { ms, failures });
     }
     for (const candidate of candidates) {
       const { id, zone } = candidate.member;

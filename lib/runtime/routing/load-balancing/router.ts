@@ -220,13 +220,8 @@ export class Router {
 
   /** Returns whether a profile that may match is still on its way. */
   private fetchProfiles(query: RouteQuery, now: number): boolean {
-    let fetches = 0;
-    for (const { id } of this.engine.members) {
-      if (this.check(query, id, now) !== 'unknown') continue;
-      fetches++;
-      if (fetches === MAX_FETCHES) break;
-    }
-    return fetches > 0;
+    const fetched = this.engine.members.values().filter(({ id }) => this.check(query, id, now) === 'unknown');
+    return fetched.take(MAX_FETCHES).toArray().length > 0;
   }
 
   private isInScope(query: RouteQuery, member: MemberIdentity): boolean {
