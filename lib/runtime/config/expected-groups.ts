@@ -2,7 +2,7 @@ import { GwyhOptionsError, parseJson } from '../../shared/index.js';
 import { parseService } from './application.js';
 import { parseQueue } from './queue.js';
 import { integer, MILLISECONDS } from './scalars.js';
-import { isUnset, parseJsonArray, splitList } from './spelling.js';
+import { isUnset, splitList } from './spelling.js';
 
 /**
  * A queue group that an emitter expects, whether or not any instance has seen a member of it.
@@ -51,6 +51,7 @@ export interface Expectation extends Omit<ExpectedGroup, 'patterns'> {
 
 const NAMES = ['patterns', 'waitMs', 'service'];
 
+const SPACE_FIX = 'use commas between patterns, or an array if one has spaces or braces.';
 const parseWait = integer(1, 86_400_000, MILLISECONDS);
 
 /** Accepts an object or its JSON. Returns a copy. */
@@ -96,7 +97,7 @@ function parseGroup(value: unknown, source: string): ExpectedGroup {
 
 /** Array entries are used verbatim. */
 function parsePatterns(value: unknown, source: string): Pattern[] {
-  const patterns = typeof value === 'string' ? splitPatterns(value, source) : value;
+  const patterns = typeof value === 'string' ? splitList(source, value, /[\s{}]/, SPACE_FIX) : value;
   if (!Array.isArray(patterns) || patterns.length === 0) {
     throw new GwyhOptionsError(source, value, 'list the patterns that the group handles, such as ["order.created"].');
   }
@@ -104,17 +105,6 @@ function parsePatterns(value: unknown, source: string): Pattern[] {
   if (index < 0) return [...(patterns as Pattern[])];
   const fix = 'use a string, a number or a plain object. "*" and ">" in a string match several patterns.';
   throw new GwyhOptionsError(`${source}[${index}]`, patterns[index], fix);
-}
-
-function splitPatterns(text: string, source: string): unknown[] {
-  const array = parseJsonArray(text);
-  if (array !== undefined) return array;
-  const entries = splitList(text);
-  // No event would wait for a pattern that was guessed wrongly.
-  if (entries.some(entry => /[\s{}]/.test(entry))) {
-    throw new GwyhOptionsError(source, text, 'use commas between patterns, or an array if one has spaces or braces.');
-  }
-  return entries;
 }
 
 function isPattern(value: unknown): value is Pattern {

@@ -1,4 +1,4 @@
-import { MAX_PARSED_LENGTH, parseJson } from '../../shared/index.js';
+import { GwyhOptionsError, MAX_PARSED_LENGTH, parseJson } from '../../shared/index.js';
 
 /** Removes surrounding whitespace and one pair of quotes, which `docker run --env-file` and similar tools keep. */
 export function unquote(text: string): string {
@@ -18,10 +18,18 @@ export function parseJsonArray(text: string): unknown[] | undefined {
   return Array.isArray(value) ? value : undefined;
 }
 
-/** Splits a list whose entries may contain spaces. YAML prints lists as [a, b]. */
-export function splitList(text: string): string[] {
+/**
+ * Reads a JSON array, or splits a list. YAML prints lists as [a, b].
+ *
+ * @param ambiguous what may separate entries, or belong to one. It is refused, because a wrong guess at a zone or a
+ * pattern would lose events silently.
+ */
+export function splitList(source: string, text: string, ambiguous: RegExp, fix: string): unknown[] {
+  const array = parseJsonArray(text);
+  if (array !== undefined) return array;
   const list = unquote(text).replace(/^\[(.*)\]$/s, '$1');
   const entries = list.split(/[,;\r\n]/).map(unquote);
+  if (entries.some(entry => ambiguous.test(entry))) throw new GwyhOptionsError(source, text, fix);
   return entries.filter(Boolean);
 }
 

@@ -1,25 +1,16 @@
 import { MAX_SCOPE_ZONES, MAX_ZONE_BYTES } from '../../engine/index.js';
 import { describeValue, fitsBytes, GwyhOptionsError, type Log, MAX_PARSED_LENGTH } from '../../shared/index.js';
-import { parseJsonArray, splitList, unquote } from './spelling.js';
+import { splitList, unquote } from './spelling.js';
+
+const SPACE_FIX = 'a space could separate zones or belong to a name. Use commas, or an array for names with spaces.';
 
 /** Validates the target zones of a broadcast. Array entries are used verbatim. */
 export function parseZones(value: unknown): readonly string[] {
-  const zones = typeof value === 'string' && value.length <= MAX_PARSED_LENGTH ? splitZones(value) : value;
+  const zones =
+    typeof value === 'string' && value.length <= MAX_PARSED_LENGTH ? splitList('zones', value, /\s/, SPACE_FIX) : value;
   if (Array.isArray(zones) && zones.length >= 1 && zones.length <= MAX_SCOPE_ZONES && zones.every(isZone)) return zones;
   const fix = `use 1 to ${MAX_SCOPE_ZONES} names of 1 to ${MAX_ZONE_BYTES} bytes of UTF-8.`;
   throw new GwyhOptionsError('zones', value, fix);
-}
-
-function splitZones(text: string): unknown[] {
-  const array = parseJsonArray(text);
-  if (array !== undefined) return array;
-  const entries = splitList(text);
-  // Nobody is told about an event for a zone that does not exist, so a wrong guess would lose it silently.
-  if (entries.some(entry => /\s/.test(entry))) {
-    const fix = 'a space could separate zones or belong to a name. Use commas, or an array for names with spaces.';
-    throw new GwyhOptionsError('zones', text, fix);
-  }
-  return entries;
 }
 
 function isZone(zone: unknown): zone is string {
