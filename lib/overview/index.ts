@@ -5,13 +5,4 @@ export { handles } from './recipients.js';
 export { handlersOf, hostOf, namesOf, type Observation, serviceOf } from './observation.js';
 export { type Rates, ratesBetween } from './rates.js';
 export { summarize } from './services.js';
-export type {
-  CacheFigures,
-  CacheView,
-  DeliveryView,
-  Figures,
-  Overview,
-  PatternView,
-  ServiceView,
-  Workload,
-} from './views.js';
+export type * from './views.js';

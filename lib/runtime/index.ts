@@ -13,12 +13,7 @@ export {
   GwyhOptionsError,
   GwyhQueueFullError,
 } from '../shared/index.js';
-export type {
-  GwyhNodeOptions,
-  GwyhNodeOptionsInput,
-  GwyhPeersFunction,
-  WithStrings,
-} from './config/gwyh-node-options.js';
+export type * from './config/gwyh-node-options.js';
 export type {
   BroadcastMeta,
   BroadcastOrigin,
@@ -43,36 +38,10 @@ export type { GwyhChannel, GwyhChannelOptions } from './messaging/channels/chann
 export { optionParsers, type ParsedOptions, parseOptions } from './config/library-options.js';
 export type { OptionParser } from './config/scalars.js';
 export type { Tags } from './config/tags.js';
-export {
-  GwyhBusyError,
-  GwyhMemberLostError,
-  GwyhNoHandlerError,
-  GwyhRemoteError,
-  GwyhRequestError,
-  GwyhTimeoutError,
-  GwyhUnsupportedError,
-} from './requests/request-errors.js';
-export type {
-  FindMembersOptions,
-  IncomingRequest,
-  MemberIdentity,
-  MemberResult,
-  Reply,
-  ReplyObserver,
-  RequestAllOptions,
-  RequestHandler,
-  RequestOptions,
-  ServeOptions,
-} from './messaging/request-types.js';
+export * from './requests/request-errors.js';
+export type * from './messaging/request-types.js';
 export { matchesPattern } from '../shared/index.js';
-export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './monitoring/statistics/statistics-types.js';
-export type {
-  AvoidedMember,
-  DeliveryStatistics,
-  NodeStatistics,
-  PatternInfo,
-  PatternStatistics,
-} from './monitoring/statistics/statistics-types.js';
+export * from './monitoring/statistics/statistics-types.js';
 export { GwyhInspector } from './gwyh-inspector.js';
 export { UNKNOWN_SERVICE } from '../shared/index.js';
 export type { CacheStatus } from './requests/status/cache-status.js';
