@@ -40,9 +40,8 @@ export async function searchHandler(
   if (handlers.some(handler => handles(handler, pattern))) {
     return { isCertain, hint: kind === 'event' ? 'It is a request: use "send".' : 'It is an event: use "emit".' };
   }
-  const nearest = nearestName(pattern, [
-    ...new Set(handlers.filter(each => each.kind === kind).map(each => each.pattern)),
-  ]);
+  const known = new Set(handlers.filter(each => each.kind === kind).map(each => each.pattern));
+  const nearest = nearestName(pattern, [...known]);
   return { isCertain, hint: nearest && `Did you mean ${toJson(nearest)}?` };
 }
 

@@ -32,16 +32,21 @@ const program = new Command('nestjs-gwyh')
   .hook('preAction', root => loadEnvFiles(root.opts<{ envFile?: string[] }>().envFile ?? [], process.env))
   .exitOverride();
 
-/** Commands are loaded on demand, because only some need Nest. They get their arguments, then the flags. */
-function command(
-  name: string,
+type Run = (...values: never[]) => number | Promise<number>;
+
+/**
+ * Commands are loaded on demand, because only some need Nest. Each is the export of its name, and gets its arguments,
+ * then the flags.
+ */
+function command<Name extends string>(
+  name: Name,
   description: string,
-  load: () => Promise<(...values: never[]) => number | Promise<number>>,
+  load: () => Promise<Record<NoInfer<Name>, Run>>,
   parent: Command = program,
 ): Command {
   const added = parent.command(name).description(description);
   return added.action(async () => {
-    const run = await load();
+    const run = (await load())[name];
     const flags = {
       ...added.optsWithGlobals(),
       isTimeoutDefault: program.getOptionValueSource('timeout') === 'default',
@@ -66,23 +71,19 @@ function withCacheName(added: Command): Command {
     .option('--namespace <name>', 'the namespace (repeat it for a nested one, the outermost first)', collect);
 }
 
-command('keygen', 'generate a key', async () => (await import('./commands/keygen.js')).keygen);
-command('members', 'list the members', async () => (await import('./commands/members.js')).members);
-command(
-  'services',
-  'list the services, their patterns and their traffic',
-  async () => (await import('./commands/services.js')).services,
-)
+command('keygen', 'generate a key', () => import('./commands/keygen.js'));
+command('members', 'list the members', () => import('./commands/members.js'));
+command('services', 'list the services, their patterns and their traffic', () => import('./commands/services.js'))
   .addOption(new Option('--window <duration>', 'how long to measure').argParser(parseDuration).default(2_000, '2s'))
   .option('--internal', 'also list the patterns of the cache and the adapters');
-command('watch', 'print events as they arrive', async () => (await import('./commands/watch.js')).watch)
+command('watch', 'print events as they arrive', () => import('./commands/watch.js'))
   .argument('[pattern]', 'only matching events; * and > are wildcards', parsePattern)
   .option('--zone <name>', 'also receive the events sent to this zone')
   .option('--count <n>', 'exit after this many events', integerIn(1, 1e9));
-withMessage(command('emit', 'emit an event', async () => (await import('./commands/messages.js')).emit))
+withMessage(command('emit', 'emit an event', () => import('./commands/messages.js')))
   .option('--require-handler', 'exit with 1 if no member handles the pattern')
   .option('--service <name>', 'only this service, and wait until its handlers have finished');
-withMessage(command('send', 'send a request', async () => (await import('./commands/messages.js')).send))
+withMessage(command('send', 'send a request', () => import('./commands/messages.js')))
   .option('--all', 'ask every member that serves the pattern')
   .option('--service <name>', 'only members of this service')
   .option('--tag <name=value>', 'only members with this tag (repeatable)', collectPair)
@@ -91,33 +92,26 @@ const cache = program.command('cache').description('inspect the caches, and drop
 command(
   'stats',
   "list each instance's entries, hit ratio, loads, state and flushes",
-  async () => (await import('./cache/stats.js')).stats,
+  () => import('./cache/stats.js'),
   cache,
 );
+withCacheName(command('find', 'list the instances that hold a key', () => import('./cache/find.js'), cache));
 withCacheName(
-  command('find', 'list the instances that hold a key', async () => (await import('./cache/find.js')).find, cache),
+  command('invalidate', 'drop a key or tag on all instances', () => import('./cache/invalidate.js'), cache),
 );
-withCacheName(
-  command(
-    'invalidate',
-    'drop a key or tag on all instances',
-    async () => (await import('./cache/invalidate.js')).invalidate,
-    cache,
-  ),
+command('watch', 'print invalidations and their senders', () => import('./cache/watch.js'), cache).option(
+  '--count <n>',
+  'exit after this many invalidations',
+  integerIn(1, 1e9),
 );
-command(
-  'watch',
-  'print invalidations and their senders',
-  async () => (await import('./cache/watch.js')).watch,
-  cache,
-).option('--count <n>', 'exit after this many invalidations', integerIn(1, 1e9));
-command('keys', 'show which keys each member holds and uses', async () => (await import('./commands/keys.js')).keys);
-command('doctor', 'diagnose network and configuration', async () => (await import('./commands/doctor.js')).doctor);
-command(
-  'dashboard',
-  'serve a live view of the services on loopback',
-  async () => (await import('./commands/dashboard.js')).dashboard,
-).option('--port <port>', 'TCP port; 0 selects a free one', integerIn(0, 65_535), 6970);
+command('keys', 'show which keys each member holds and uses', () => import('./commands/keys.js'));
+command('doctor', 'diagnose network and configuration', () => import('./commands/doctor.js'));
+command('dashboard', 'serve a live view of the services on loopback', () => import('./commands/dashboard.js')).option(
+  '--port <port>',
+  'TCP port; 0 selects a free one',
+  integerIn(0, 65_535),
+  6970,
+);
 
 function report(error: unknown): number {
   if (error instanceof CommanderError && error.exitCode === 0) return Exit.ok;

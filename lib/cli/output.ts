@@ -27,13 +27,10 @@ export function printError(line: string): void {
 export function printTable(head: readonly string[], rows: readonly (readonly string[])[]): void {
   const lines = [head, ...rows].map(row => row.map(escapeControls));
   const widths = head.map((_, i) => Math.max(...lines.map(line => line[i].length)));
-  for (const line of lines)
-    print(
-      line
-        .map((cell, i) => cell.padEnd(widths[i]))
-        .join('  ')
-        .trimEnd(),
-    );
+  for (const line of lines) {
+    const cells = line.map((cell, i) => cell.padEnd(widths[i]));
+    print(cells.join('  ').trimEnd());
+  }
 }
 
 /** One line of JSON that also shows the payload types that JSON lacks. */

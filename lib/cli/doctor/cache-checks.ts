@@ -1,10 +1,10 @@
 import { followCaches, keepsFlushing } from '../../overview/index.js';
 import { describePartition } from '../cache/names.js';
-import type { MemberReport } from '../survey.js';
+import type { Answered } from '../survey.js';
 import { type Finding, labelOf, list, ok, warn } from './finding.js';
 
 /** A member that is cut off takes part in no other check, so this may be the only sign of it. */
-export function checkCaches(reports: readonly Required<MemberReport>[]): Finding[] {
+export function checkCaches(reports: readonly Answered[]): Finding[] {
   const caches = reports.flatMap(({ status }) => status.caches ?? []);
   if (caches.length === 0) return [];
   const findings: Finding[] = [];

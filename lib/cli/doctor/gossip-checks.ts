@@ -1,5 +1,5 @@
 import type { GwyhNodeMetricName } from '../../runtime/index.js';
-import type { MemberReport } from '../survey.js';
+import type { Answered } from '../survey.js';
 import { type Finding, labelOf, list, ok, warn } from './finding.js';
 
 type Flooding = Extract<GwyhNodeMetricName, `flooding.${string}`>;
@@ -19,7 +19,7 @@ const CAUSES: Record<Flooding, readonly [cause: string, fix?: string]> = {
 };
 
 /** Says why members flood their events, which takes about five times the datagrams of a fan-out. */
-export function checkGossip(reports: readonly Required<MemberReport>[]): Finding[] {
+export function checkGossip(reports: readonly Answered[]): Finding[] {
   return Object.entries(CAUSES).flatMap(([metric, [cause, fix]]) => {
     const flooding = reports.filter(({ status }) => status.metrics[metric] === 1);
     if (flooding.length === 0) return [];
