@@ -52,14 +52,8 @@ function isLasting({ id: ownId, host }: InstanceWrapper, consumerId: string | un
   // The id of a transient consumer begins with that of its own consumer.
   const [first, ...inner] = consumerId?.split(':') ?? [];
   if (first === undefined || (first === ownId && inner.length === 0)) return false;
-  return [...(host!['container'] as NestContainer).getModules().values()]
-    .flatMap(({ providers, controllers, injectables, middlewares }) => [
-      providers,
-      controllers,
-      injectables,
-      middlewares,
-    ])
-    .some(wrappers => wrappers.values().some(({ id }) => id === first));
+  const modules = (host!['container'] as NestContainer).getModules();
+  return wrappersOf(modules, ['providers', 'controllers', 'injectables', 'middlewares']).some(({ id }) => id === first);
 }
 
 /** The place holds an empty object of the class, until Nest has called the constructor. */

@@ -6,19 +6,11 @@ import { setHookOrder } from '../internals/container.js';
 @Injectable()
 export class LastShutdownHook implements OnModuleInit, OnApplicationShutdown {
   hasStartupBegun = false;
-  private readonly callbacks: (() => Promise<void>)[] = [];
-  private readonly startupCallbacks: (() => void)[] = [];
+  readonly shutdownCallbacks: (() => Promise<void>)[] = [];
+  readonly startupCallbacks: (() => void)[] = [];
 
   constructor(moduleRef: ModuleRef) {
     setHookOrder(moduleRef, 'stop-last');
-  }
-
-  add(callback: () => Promise<void>): void {
-    this.callbacks.push(callback);
-  }
-
-  addToStartup(callback: () => void): void {
-    this.startupCallbacks.push(callback);
   }
 
   onModuleInit(): void {
@@ -27,7 +19,7 @@ export class LastShutdownHook implements OnModuleInit, OnApplicationShutdown {
   }
 
   async onApplicationShutdown(): Promise<void> {
-    await Promise.all(this.callbacks.map(callback => callback()));
+    await Promise.all(this.shutdownCallbacks.map(callback => callback()));
   }
 }
 

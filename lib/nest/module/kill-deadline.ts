@@ -3,8 +3,9 @@
  * several steps of the shutdown have a grace period each.
  */
 export class KillDeadline {
+  /** An application that goes on serving on purpose, as with Terminus's delay, has been given more time. */
+  isServing = (): boolean => false;
   private timer: NodeJS.Timeout | undefined;
-  private isServing: () => boolean = () => false;
 
   constructor(
     private readonly delayMs: number,
@@ -14,11 +15,6 @@ export class KillDeadline {
   /** Does nothing while the time runs, or after the callback. */
   start(): void {
     this.timer ??= setTimeout(() => this.expire(), this.delayMs).unref();
-  }
-
-  /** An application that goes on serving on purpose, as with Terminus's delay, has been given more time. */
-  waiveWhile(isServing: () => boolean): void {
-    this.isServing = isServing;
   }
 
   stop(): void {

@@ -119,7 +119,7 @@ it.each([
   const onNear = vi.fn<(...args) => unknown>();
   const deadline = new KillDeadline(new GracePeriod(gracePeriodMs).killNearMs, onNear);
   const answers = [true, false];
-  deadline.waiveWhile(() => answers.shift());
+  deadline.isServing = () => answers.shift();
   const counts = [ms, ms - 1, 1].map(step => {
     deadline.start();
     vi.advanceTimersByTime(step);
