@@ -44,6 +44,24 @@ describe('near replicas on a clean network', () => {
     expect(await fleet.faults()).toEqual([]);
   });
 
+  it('do not count on a session that was replaced while they flooded', async () => {
+    const fleet = await startFleet({ size: 18 });
+    const [origin] = fleet.running;
+    await fleet.run(14, 12, [origin]);
+    const listener = fleet.running.find(other => other !== origin && !areLinked(origin, other));
+    fleet.conditions = (_from, to) => ({ ...NEAR, loss: to.address === origin.host ? 0.2 : 0 });
+    await fleet.run(8, 4, [origin]);
+    expect(fleet.floodReasons([origin])).toEqual(['loss']);
+    fleet.conditions = () => NEAR;
+    const { coordinator } = listener.node.running.engine;
+    const peer = coordinator.peers.get(origin.node.id);
+    coordinator.peerLost(peer, fleet.network.now());
+    coordinator.handshakeNeeded(peer, fleet.network.now());
+    const { events } = await fleet.run(80, 4, [origin]);
+    expect(await fleet.faults()).toEqual([]);
+    expect(fleet.delaysOf(events).at(-1)).toBeLessThan(2);
+  });
+
   it('open no sessions for rare events, and close them when the events have ended', async () => {
     const fleet = await startFleet({ size: 20 });
     // Now and then, a node also opens one to measure a round trip.
@@ -234,7 +252,7 @@ describe('a fleet floods, and says why,', () => {
     expect(diagnose(fleet)).toMatchObject([{ level: 'warn', message: expect.stringContaining('datagrams were lost') }]);
 
     fleet.conditions = () => NEAR;
-    await fleet.run(85, 1);
+    await fleet.run(74, 1);
     expect(percentile(fleet.delaysOf(events), 0.99)).toBeLessThan(loss < 0.3 ? 2 : 60);
     expect((await fleet.run(5)).datagrams).toBeLessThan(FANNED_OUT);
     expect(await fleet.faults()).toEqual([]);

@@ -55,7 +55,7 @@ export class FanOut {
     return this.isActive && this.isOrigin && now < this.mesh.busyUntil;
   }
 
-  /** Call after each answered heartbeat. Returns true if the node has begun to need relayed copies of events that flow now. */
+  /** Call after each answered heartbeat. Returns true if events flow, and the node has begun or ceased to need relayed copies. */
   review(now: number): boolean {
     const wasActive = this.isActive;
     if (this.peers.broadcastLinks.length > 0) this.joiningUntil = Math.min(this.joiningUntil, now + JOINING_MS);
@@ -63,7 +63,7 @@ export class FanOut {
     this.mesh.review(now);
     this.isActive = this.findObstacle(now) === undefined;
     if (this.wantsSessions(now)) this.mesh.openSessions(now);
-    return wasActive && !this.isActive && this.latest.areRecent(now);
+    return this.isActive !== wasActive && (wasActive ? this.latest.areRecent(now) : now < this.mesh.busyUntil);
   }
 
   /** Whether to measure a new link again soon, because its slow round trips vary, or include waits for the CPU. */
