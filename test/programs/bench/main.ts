@@ -52,6 +52,7 @@ Options:
   --loopback            transports, bare, beside: use 127.0.0.1 instead of network namespaces, which need root
   --checkout <folder>   beside: the other checkout
   --listeners <n,...>   transports: listener counts (default: 3,8)
+  --events <kind>       transports: small, large (8 kB) or group (default: small)
   --only <name,...>     transports, bare: the transports to measure (default: all)
                         shop: ${SHOP_CONTENDERS.join(',')} (default: all)
                         invalidation: gwyh,redis,bentocache (default: all)

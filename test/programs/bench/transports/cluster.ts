@@ -6,7 +6,7 @@ import { type Broker, startBroker } from './broker.js';
 import type { EmitQuestion, EmitterReport } from './emit-run.js';
 import type { EmitterQuestion } from './emitter.js';
 import type { ListenerQuestion, ListenerReport } from './listener.js';
-import { type ClusterTransport, type WorkerSetup } from './transport.js';
+import { type ClusterTransport, type EventKind, type WorkerSetup } from './transport.js';
 
 /** Longest forming of a cluster on a busy machine, ms. */
 const FORMING_MS = 60_000;
@@ -23,7 +23,7 @@ export interface Latency {
 /** Events of one emitter, at all listeners, in one run. */
 export interface RunFigures {
   readonly emitPerSecond: number;
-  /** At the slowest listener, from the first emit to the last event that came. */
+  /** At the slowest listener, or in the whole group, from the first emit to the last event that came. */
   readonly receivedPerSecond: number;
   readonly lost: number;
   readonly duplicates: number;
@@ -42,10 +42,17 @@ export class Cluster {
     private readonly emitter: Worker,
     private readonly listeners: readonly Worker[],
     readonly broker: Broker | undefined,
+    private readonly kind: EventKind,
   ) {}
 
   /** Needs `size + 2` hosts. */
-  static async start(transport: ClusterTransport, size: number, hosts: Hosts, hasNest: boolean): Promise<Cluster> {
+  static async start(
+    transport: ClusterTransport,
+    size: number,
+    hosts: Hosts,
+    hasNest: boolean,
+    kind: EventKind = 'small',
+  ): Promise<Cluster> {
     const [brokerHost, emitterHost] = [hosts.at(size + 1), hosts.at(size)];
     const broker =
       transport === 'nats' ? await startBroker(transport, brokerHost.address, brokerHost.prefix) : undefined;
@@ -64,6 +71,7 @@ export class Cluster {
       const setup: WorkerSetup = {
         transport: transport === 'dgram' ? 'gwyh' : transport,
         hasNest,
+        kind,
         local: address,
         host,
         port,
@@ -86,7 +94,7 @@ export class Cluster {
     }
     const question: EmitterQuestion = { kind: 'reaches', listeners: size };
     await until(() => emitter.ask<boolean>(question), FORMING_MS, `${size} listeners over ${transport}`);
-    return new Cluster(transport, emitter, listeners, broker);
+    return new Cluster(transport, emitter, listeners, broker, kind);
   }
 
   /** How many listeners there are. */
@@ -101,13 +109,18 @@ export class Cluster {
     const cpuBefore = cpuSeconds(this.pids);
     const question: EmitQuestion = { kind: 'emit', run, events, ...(perSecond !== undefined && { perSecond }) };
     const { begunUs, tookUs } = await this.emitter.ask<EmitterReport>(question);
-    const reports = await this.untilSilent(events);
+    const expected = this.kind === 'group' ? events : events * this.size;
+    const reports = await this.untilSilent(expected);
     const cpu = cpuSeconds(this.pids) - cpuBefore;
     const latenciesUs = reports.flatMap(report => report.latenciesUs);
+    const lastOfAllUs = Math.max(...reports.map(({ lastAtUs }) => lastAtUs));
+    const receivers = this.kind === 'group' ? [{ received: total(reports), lastAtUs: lastOfAllUs }] : reports;
     return {
       emitPerSecond: (events / tookUs) * 1e6,
-      receivedPerSecond: Math.min(...reports.map(({ received, lastAtUs }) => (received / (lastAtUs - begunUs)) * 1e6)),
-      lost: reports.length * events - total(reports),
+      receivedPerSecond: Math.min(
+        ...receivers.map(({ received, lastAtUs }) => (received / (lastAtUs - begunUs)) * 1e6),
+      ),
+      lost: expected - total(reports),
       duplicates: reports.reduce((sum, { duplicates }) => sum + duplicates, 0),
       cpuSecondsPerMillion: (cpu / events) * 1e6,
       latencyMs: { p50: percentile(latenciesUs, 0.5) / 1_000, p99: percentile(latenciesUs, 0.99) / 1_000 },
@@ -143,10 +156,10 @@ export class Cluster {
     return this.askAll<ListenerReport>({ kind: 'report' });
   }
 
-  private async untilSilent(events: number): Promise<ListenerReport[]> {
+  private async untilSilent(expected: number): Promise<ListenerReport[]> {
     let reports = await this.report();
     let silentSince = performance.now();
-    while (total(reports) < events * reports.length && performance.now() < silentSince + SILENCE_MS) {
+    while (total(reports) < expected && performance.now() < silentSince + SILENCE_MS) {
       await pause(50);
       const before = total(reports);
       reports = await this.report();

@@ -7,6 +7,10 @@ export type BareTransport = (typeof BARE_TRANSPORTS)[number];
 
 export type ClusterTransport = TransportName | BareTransport;
 
+/** `large` events carry a list of 8 kB. Each `group` event goes to only one of the listeners. */
+export const EVENT_KINDS = ['small', 'large', 'group'] as const;
+export type EventKind = (typeof EVENT_KINDS)[number];
+
 /** A worker's own address, and that of the broker or peer to connect to. */
 export interface Addresses {
   readonly local: string;
@@ -18,6 +22,7 @@ export interface Addresses {
 export interface WorkerSetup extends Addresses {
   readonly transport: ClusterTransport;
   readonly hasNest: boolean;
+  readonly kind: EventKind;
 }
 
 export interface Emitter {
@@ -42,6 +47,7 @@ export interface BenchEvent {
   readonly key: string;
   /** On the clock that all processes of a machine share; 0 when nobody wants to know. */
   readonly sentAtUs: number;
+  readonly rows?: readonly object[];
 }
 
 export const BENCH_PATTERN = 'bench.load';

@@ -1,13 +1,13 @@
 import type { Bench, BenchOptions } from '../bench.js';
 import { versionOf } from '../environment.js';
 import { type NetworkPath, withHosts } from '../hosts.js';
-import { listOption } from '../list-option.js';
+import { choicesOption, listOption } from '../list-option.js';
 import { roundedAll } from '../statistics.js';
 import { missingBroker } from './broker.js';
 import { Cluster } from './cluster.js';
 import { FLAT_OUT_SECONDS, measureInRounds, roundsOf, type TransportFigures } from './rounds.js';
 import { transportsTable } from './transports-table.js';
-import { type TransportName, TRANSPORTS } from './transport.js';
+import { EVENT_KINDS, type TransportName, TRANSPORTS } from './transport.js';
 
 export type { TransportFigures };
 
@@ -49,6 +49,7 @@ async function run(options: BenchOptions): Promise<TransportsResult> {
   const only = listOption(options.args, '--only') ?? [...TRANSPORTS];
   const counts =
     listOption(options.args, '--listeners')?.map(Number) ?? (options.isQuick ? [MAIN_LISTENERS] : LISTENERS);
+  const [kind] = choicesOption(options.args, '--events', EVENT_KINDS);
   const missing = only.flatMap(name => (name === 'nats' ? (missingBroker(name) ?? []) : []));
   for (const line of missing) options.progress(line);
   const names = TRANSPORTS.filter(name => only.includes(name) && (name === 'gwyh' || missing.length === 0));
@@ -59,7 +60,7 @@ async function run(options: BenchOptions): Promise<TransportsResult> {
       const clusters: Cluster[] = [];
       for (const name of names) {
         options.progress(`starting ${name} with ${listeners} listeners`);
-        const cluster = await Cluster.start(name, listeners, hosts, true);
+        const cluster = await Cluster.start(name, listeners, hosts, true, kind);
         clusters.push(cluster);
         versions[name] = describe(cluster);
       }
