@@ -15,6 +15,8 @@ const MAX_TIMEOUTS = 5;
 export class ShutdownState {
   /** Whether the members must take this node's end for a crash, although it hands its messages over. */
   isLeaveHidden = false;
+  /** Like `hasReached('leaving')`, which each event would ask. */
+  isLeaving = false;
   private readonly reachedAt = new Map<ShutdownPhase, number>();
 
   constructor(private readonly closeTimeoutMs: number) {}
@@ -26,8 +28,7 @@ export class ShutdownState {
 
   /** Whether the node is in this phase, or in a later one of the same track. */
   hasReached(phase: ShutdownPhase): boolean {
-    // Each emit asks, and the size is quicker to read.
-    return this.reachedAt.size > 0 && this.reachedAt.has(phase);
+    return this.reachedAt.has(phase);
   }
 
   /** When the phase was reached, in monotonic ms. Infinity until then. */
@@ -60,5 +61,6 @@ export class ShutdownState {
     for (const each of track.slice(0, track.indexOf(phase) + 1)) {
       if (!this.hasReached(each)) this.reachedAt.set(each, now);
     }
+    this.isLeaving = this.hasReached('leaving');
   }
 }

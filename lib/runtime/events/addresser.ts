@@ -1,31 +1,44 @@
-import { PROBE_CHANNEL } from '../../shared/index.js';
+import { LookupCache, PROBE_CHANNEL } from '../../shared/index.js';
 import type { Addressing, Audiences } from '../delivery/direct/audiences.js';
-import { CopyAllowance } from '../delivery/direct/copy-allowance.js';
+import { CopyAllowance, MANY_LISTENERS } from '../delivery/direct/copy-allowance.js';
+import { MAX_PATTERN_LENGTH, Topic } from '../delivery/log/topic.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import type { Destination } from '../groups/base/known-groups.js';
 import type { GroupEmitter } from '../groups/group-emitter.js';
 import { channelIdOf, channelOf } from '../messaging/channels/channel.js';
+import type { MessageKind } from '../messaging/pump/send-barrier.js';
+import type { Meter } from '../monitoring/statistics/meter.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import { requestOnlyError, RequestPatterns } from '../routing/directory/request-patterns.js';
 
 /** Probes show how gossip spreads, so they are always gossiped. */
 const PROBE_LANE = channelIdOf(PROBE_CHANNEL);
 
-const NO_GROUPS: readonly Destination[] = [];
-
 /** Undefined for all zones. */
 export type Zones = readonly string[] | undefined;
 
-/** An event of this node, and who gets it. `Emitter.emit()` describes its arguments. */
-export interface OwnEvent extends Addressing {
-  readonly payload: Uint8Array;
+/** Who gets the events of one pattern in some zones, or a lane's broadcasts. `Emitter.emit()` describes its arguments. */
+export interface Route extends Addressing {
   readonly zones: Zones;
   readonly pattern: string | undefined;
   readonly routedAs: string | undefined;
-  /** The pattern that queue groups match. Undefined if no group can get the event. */
+  readonly kind: MessageKind;
+  /** The pattern that queue groups match. Undefined if no group can get the events. */
   readonly groupPattern: string | undefined;
   readonly groups: readonly Destination[];
+  /** Also holds for the node's first event, after which it fetches the profiles that may name further groups. */
+  readonly concernsGroups: boolean;
   readonly isForSelf: boolean;
+  /** Undefined while the pattern shares a meter, because a new handler may change which one. */
+  readonly meter: Meter | undefined;
+  /** When it must be found again even if nothing has changed, monotonic ms. */
+  readonly expiresAt: number;
+}
+
+/** An event of this node. */
+export interface OwnEvent {
+  readonly route: Route;
+  readonly payload: Uint8Array;
   readonly isGossiped: boolean;
   /** When it was emitted, monotonic ms. */
   readonly now: number;
@@ -33,13 +46,16 @@ export interface OwnEvent extends Addressing {
 
 type AddresserParts = Pick<
   DeliveryParts,
-  'directory' | 'engine' | 'interest' | 'join' | 'joinState' | 'messenger' | 'scheduler' | 'settings'
+  'directory' | 'engine' | 'interest' | 'join' | 'joinState' | 'messenger' | 'meters' | 'scheduler' | 'settings'
 >;
 
-/** The first step of an emit: finds out who gets the event, and whether it is gossiped. */
+/** The first step of an emit: finds the event's route, and whether it is gossiped. */
 export class Addresser {
   readonly requestPatterns: RequestPatterns;
   private readonly copies: CopyAllowance;
+  private readonly byPattern = new LookupCache<string | undefined, Route>();
+  /** The routes of channels, and those with zones or a changed pattern. */
+  private readonly others = new LookupCache<string | undefined, Route>();
 
   constructor(
     private readonly parts: AddresserParts,
@@ -50,21 +66,23 @@ export class Addresser {
     this.copies = new CopyAllowance(parts.engine);
   }
 
-  /** Throws if the event's groups have no room for it, or if only a request handler has its pattern. */
+  /** Throws if the event's groups cannot take it, or if only a request handler has its pattern. */
   address(payload: Uint8Array, zones: Zones, pattern: string | undefined, routedAs: string | undefined): OwnEvent {
     const now = this.parts.scheduler.now();
-    const { topic, audience } = this.findListeners(zones, routedAs, now);
-    const groupPattern = routedAs === undefined ? undefined : pattern;
-    const isForSelf = this.reachesSelf(zones, pattern, routedAs);
-    let groups = NO_GROUPS;
-    if (groupPattern !== undefined) {
-      groups = this.groups.admit(groupPattern, topic, payload, isForSelf || audience.isWanted);
-      const mayBeUnwanted = groups.length === 0 && (!audience.isWanted || !this.parts.engine.hasHadLink);
-      const error = mayBeUnwanted && this.findRequestOnlyError(groupPattern, routedAs);
-      if (error) throw error;
-    }
-    const isGossiped = payload.length >= audience.gossipFromBytes || !this.copies.admits(audience, payload.length, now);
-    return { topic, audience, payload, zones, pattern, routedAs, groupPattern, groups, isForSelf, isGossiped, now };
+    const route = this.findRoute(zones, pattern, routedAs, now);
+    const { audience } = route;
+    const mayBeRefused = route.concernsGroups || pattern !== routedAs || !this.isHeard(route);
+    if (mayBeRefused) this.throwIfRefused(route, payload);
+    const isGossiped =
+      payload.length >= audience.gossipFromBytes ||
+      (audience.size > MANY_LISTENERS && !this.copies.admits(audience, payload.length, now));
+    return { route, payload, isGossiped, now };
+  }
+
+  /** Must be called when an audience, the known groups or this node's own interest have changed. */
+  dropRoutes(): void {
+    this.byPattern.clear();
+    this.others.clear();
   }
 
   /** Set if only a `@MessagePattern()` has the pattern. An event handler in any zone counts, and so does an own one. */
@@ -72,17 +90,61 @@ export class Addresser {
     const { engine, interest, joinState, scheduler } = this.parts;
     if (interest.of(APPLICATION_LANE)?.matches(routedAs) || !this.requestPatterns.has(pattern)) return undefined;
     if (this.groups.hasGroups(pattern, undefined)) return undefined;
-    const { isWanted } = this.findListeners(undefined, routedAs, scheduler.now()).audience;
+    const { isWanted } = this.findRoute(undefined, pattern, routedAs, scheduler.now()).audience;
     return !isWanted || joinState.isOnlyInstance(engine) ? requestOnlyError(pattern) : undefined;
   }
 
-  private findListeners(zones: Zones, pattern: string | undefined, now: number): Addressing {
+  private isHeard({ audience }: Route): boolean {
+    return audience.isWanted && this.parts.engine.hasHadLink;
+  }
+
+  private throwIfRefused(route: Route, payload: Uint8Array): void {
+    const { pattern, routedAs, groups, isForSelf, audience } = route;
+    if (pattern === undefined) return;
+    if (routedAs === undefined) return this.groups.throwIfUnrouted(pattern, payload);
+    if (groups.length > 0) return this.groups.throwIfFull(groups, payload, isForSelf || audience.isWanted);
+    const error = this.isHeard(route) ? undefined : this.findRequestOnlyError(pattern, routedAs);
+    if (error !== undefined) throw error;
+  }
+
+  private findRoute(zones: Zones, pattern: string | undefined, routedAs: string | undefined, now: number): Route {
+    let routes = this.byPattern;
+    let key = pattern;
+    if (zones !== undefined || routedAs !== pattern) {
+      routes = this.others;
+      key = channelOf(zones) ?? JSON.stringify([pattern, routedAs, zones]);
+    }
+    const known = routes.get(key);
+    if (known !== undefined && now < known.expiresAt) return known;
+    const route = this.createRoute(zones?.slice(), pattern, routedAs, now);
+    return now < route.expiresAt && (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
+  }
+
+  private createRoute(zones: Zones, pattern: string | undefined, routedAs: string | undefined, now: number): Route {
     const { audiences } = this;
-    const lane = channelOf(zones) ?? APPLICATION_LANE;
-    if (lane !== APPLICATION_LANE) zones = undefined;
+    const channel = channelOf(zones);
+    const topic = channel === undefined ? new Topic(APPLICATION_LANE, routedAs, zones) : new Topic(channel);
     // Until the member list is complete, only gossip is sure to reach every listener.
-    const isKnown = this.parts.join.wasListConfirmed(now) && lane !== PROBE_LANE;
-    return isKnown ? audiences.find(lane, pattern, zones, now) : audiences.toEveryone(lane, pattern, zones);
+    const isKnown = this.parts.join.wasListConfirmed(now) && channel !== PROBE_LANE;
+    const audience = isKnown ? audiences.find(topic, now) : audiences.everyone(topic);
+    const groupPattern = routedAs === undefined ? undefined : pattern;
+    const groups = groupPattern === undefined ? [] : this.groups.known.find(groupPattern, zones);
+    const isFirst = groupPattern !== undefined && !this.groups.hasEmitted;
+    const meter = pattern === undefined ? undefined : this.parts.meters.emitted(pattern);
+    return {
+      topic,
+      audience,
+      zones,
+      pattern,
+      routedAs,
+      kind: channel === undefined ? 'event' : 'channel',
+      groupPattern,
+      groups,
+      concernsGroups: groups.length > 0 || isFirst,
+      isForSelf: this.reachesSelf(zones, pattern, routedAs),
+      meter: meter?.labels.pattern === pattern ? meter : undefined,
+      expiresAt: isKnown && !isFirst ? audiences.expireAt : now,
+    };
   }
 
   private reachesSelf(zones: Zones, pattern: string | undefined, routedAs: string | undefined): boolean {

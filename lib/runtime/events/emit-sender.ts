@@ -19,31 +19,32 @@ export class EmitSender {
 
   /** Throws a GwyhQueueFullError. */
   sendToListeners(event: OwnEvent): Promise<void> | undefined {
+    const { route } = event;
     const wait = event.isGossiped ? this.sendByGossip(event) : void this.sendDirectly(event);
-    if (event.pattern !== undefined) this.parts.meters.emitted(event.pattern).countBroadcast();
-    if (!event.audience.isWanted && event.groups.length === 0) this.unheard.countUnwanted(event);
+    if (route.pattern !== undefined) (route.meter ?? this.parts.meters.emitted(route.pattern)).countBroadcast();
+    if (!route.audience.isWanted && route.groups.length === 0) this.unheard.countUnwanted(route);
     return wait;
   }
 
-  sendToGroups({ groupPattern, groups, topic, payload }: OwnEvent): Promise<void> | undefined {
-    return groupPattern === undefined ? undefined : this.groups.emit(groups, topic, payload);
+  sendToGroups({ route, payload }: OwnEvent): Promise<void> | undefined {
+    return route.concernsGroups ? this.groups.emit(route.groups, route.topic, payload) : undefined;
   }
 
-  private sendDirectly(event: OwnEvent): void {
-    const sequence = this.direct.send(event, event.payload, event.groupPattern, event.now);
-    if (event.isForSelf) this.own.deliver(event.payload, sequence);
+  private sendDirectly({ route, payload, now }: OwnEvent): void {
+    const sequence = this.direct.send(route, payload, route.groupPattern, now);
+    if (route.isForSelf) this.own.deliver(payload, sequence);
   }
 
-  private sendByGossip(event: OwnEvent): Promise<void> | undefined {
+  private sendByGossip({ route, payload, now }: OwnEvent): Promise<void> | undefined {
     const { engine, queue } = this.parts;
-    const { audience, payload, zones, groupPattern, now } = event;
+    const { audience, zones, groupPattern } = route;
     queue.throwIfFull(audience.lane.name, payload);
     this.gossip.prepare(audience.lane, now);
     const sequence = engine.lastSequence + audience.lane.offset + 1;
-    const wait = this.gossip.send(event, payload, zones, now);
-    if (!engine.hasHadLink) this.unheard.add(groupPattern, zones, this.unheard.hasOwnListener(event));
-    if (groupPattern !== undefined) this.direct.keepForGroups(event, payload, groupPattern);
-    if (event.isForSelf) this.own.deliver(payload, sequence);
+    const wait = this.gossip.send(route, payload, zones, now);
+    if (!engine.hasHadLink) this.unheard.add(groupPattern, zones, this.unheard.hasOwnListener(route));
+    if (groupPattern !== undefined) this.direct.keepForGroups(route, payload, groupPattern);
+    if (route.isForSelf) this.own.deliver(payload, sequence);
     return wait;
   }
 }

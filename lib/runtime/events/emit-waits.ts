@@ -4,15 +4,14 @@ import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import { afterBoth, type Pacer } from '../delivery/pacing/pacer.js';
 import type { GroupSender } from '../groups/owner/group-sender.js';
 import { QUIET_MS, SMALL_BYTES } from '../messaging/pump/engine-pump.js';
-import { APPLICATION_LANE } from '../routing/directory/interest.js';
-import type { OwnEvent } from './addresser.js';
+import type { OwnEvent, Route } from './addresser.js';
 import type { OwnBacklog } from './own-backlog.js';
 
 /** In a burst of small events, the pacer is asked for the first, and then once in so many. */
 const CHECKED_EVENTS = 16;
 
 /** An event from the time of the node's first join, which neither a handler nor a group of this node has taken. */
-export interface EarlyEvent extends Pick<OwnEvent, 'routedAs' | 'zones'> {
+export interface EarlyEvent extends Pick<Route, 'routedAs' | 'zones'> {
   readonly pattern: string;
   /** Its last sequence in gossip, and its sequence for queue groups. */
   readonly sequence: number;
@@ -41,25 +40,29 @@ export class EmitWaits {
 
   /** Returns a promise if one of the event's listeners is behind, this node included. */
   forListeners(event: OwnEvent): Promise<void> | undefined {
+    const { route, now } = event;
     const forOthers = this.checkOthers(event);
-    return event.isForSelf ? afterBoth(forOthers, this.own.check(event.topic, event.now)) : forOthers;
+    return route.isForSelf ? afterBoth(forOthers, this.own.check(route.topic, now)) : forOthers;
   }
 
   /** Returns the promise of the emit. It waits for the node's first join, for the consumers, and for the pump. */
-  untilSent(event: OwnEvent, forConsumers: Promise<void> | undefined, isObserved?: () => boolean): Promise<void> {
+  untilSent(
+    { route, payload }: OwnEvent,
+    forConsumers: Promise<void> | undefined,
+    isObserved?: () => boolean,
+  ): Promise<void> {
     const { pump, queue } = this.parts;
-    const isEarly = event.pattern !== undefined && !this.join.isOver;
-    const wait = isEarly ? afterBoth(this.forJoin(event, isObserved), forConsumers) : forConsumers;
-    const kind = event.topic.lane === APPLICATION_LANE ? 'event' : 'channel';
-    return pump.whenSent(kind, queue.accepted(event.payload.length), wait);
+    const isEarly = route.pattern !== undefined && !this.join.isOver;
+    const wait = isEarly ? afterBoth(this.forJoin(route, isObserved), forConsumers) : forConsumers;
+    return pump.whenSent(route.kind, queue.accepted(payload.length), wait);
   }
 
-  private checkOthers(event: OwnEvent): Promise<void> | undefined {
-    const { topic, audience, isGossiped, now } = event;
+  private checkOthers({ route, payload, isGossiped, now }: OwnEvent): Promise<void> | undefined {
+    const { topic, audience } = route;
     audience.unchecked++;
     const isInBurst = now - audience.checkedAt < QUIET_MS;
-    if (isInBurst && audience.unchecked < CHECKED_EVENTS && event.payload.length <= SMALL_BYTES) return undefined;
-    const listeners = isGossiped ? this.gossip.listenersOf(event) : audience.listeners;
+    if (isInBurst && audience.unchecked < CHECKED_EVENTS && payload.length <= SMALL_BYTES) return undefined;
+    const listeners = isGossiped ? this.gossip.listenersOf(route) : audience.listeners;
     for (const listener of listeners) listener.countEvents(audience.unchecked, now);
     audience.unchecked = 0;
     const wait = this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.unsent, now);
@@ -67,9 +70,9 @@ export class EmitWaits {
     return wait;
   }
 
-  private forJoin(event: OwnEvent, isObserved: (() => boolean) | undefined): Promise<void> | undefined {
-    const { groupPattern: pattern, routedAs, zones } = event;
-    const mayFail = isObserved !== undefined && pattern !== undefined && !event.isForSelf && event.groups.length === 0;
+  private forJoin(route: Route, isObserved: (() => boolean) | undefined): Promise<void> | undefined {
+    const { groupPattern: pattern, routedAs, zones } = route;
+    const mayFail = isObserved !== undefined && pattern !== undefined && !route.isForSelf && route.groups.length === 0;
     const sequences = { sequence: this.parts.engine.lastSequence, groupSequence: this.direct.log.groupSequence };
     return this.join.afterEmit(mayFail ? { pattern, routedAs, zones, isObserved, ...sequences } : undefined);
   }

@@ -1,7 +1,7 @@
 import { Fifo } from '../../engine/index.js';
 import { NEST_NAMESPACE } from '../../shared/index.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
-import type { OwnEvent } from './addresser.js';
+import type { Route, Zones } from './addresser.js';
 import type { GroupEmitter } from '../groups/group-emitter.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 
@@ -14,7 +14,7 @@ interface Run {
   sequence: number;
   count: number;
   readonly groupPattern: string | undefined;
-  readonly zones: readonly string[] | undefined;
+  readonly zones: Zones;
   readonly hasOwnListener: boolean;
 }
 
@@ -36,23 +36,23 @@ export class UnheardEvents {
   ) {}
 
   /** Call for an event that neither a member nor a group wants. */
-  countUnwanted(event: OwnEvent): void {
+  countUnwanted(route: Route): void {
     const { engine, interest, joinState, unhandled, undelivered, directory } = this.parts;
-    const { topic, groupPattern, routedAs } = event;
+    const { topic, groupPattern, routedAs } = route;
     if (!engine.hasLink) {
       const isOnlyInstance = joinState.isOnlyInstance(engine);
       undelivered.haveOthersLeft = isOnlyInstance && joinState.hasJoined;
       // What this node listens to was meant for its replicas.
       const wasForReplicas = undelivered.haveOthersLeft && interest.of(topic.lane)?.matches(routedAs);
       engine.counters.countUndelivered(1);
-      if (!wasForReplicas && !(isOnlyInstance && this.hasOwnListener(event))) undelivered.add(1);
+      if (!wasForReplicas && !(isOnlyInstance && this.hasOwnListener(route))) undelivered.add(1);
     }
     if (groupPattern !== undefined && !interest.of(APPLICATION_LANE)?.matches(routedAs))
       unhandled.add(groupPattern, () => directory.isServed(NEST_NAMESPACE, groupPattern));
   }
 
   /** Whether the event has its effect on this node. A channel's user, such as the cache, applies its own messages. */
-  hasOwnListener({ topic: { lane }, routedAs, isForSelf }: OwnEvent): boolean {
+  hasOwnListener({ topic: { lane }, routedAs, isForSelf }: Route): boolean {
     const { settings, interest } = this.parts;
     // A key suggests other machines, so this may be a script that was not given their addresses.
     const lacksPeers = settings.keys !== undefined && settings.isPeersDefault;
@@ -61,7 +61,7 @@ export class UnheardEvents {
   }
 
   /** Adds the event that the engine has just taken, and holds for a first member. */
-  add(groupPattern: string | undefined, zones: readonly string[] | undefined, hasOwnListener: boolean): void {
+  add(groupPattern: string | undefined, zones: Zones, hasOwnListener: boolean): void {
     if (groupPattern === undefined && !hasOwnListener) return;
     const sequence = this.parts.engine.lastSequence;
     const last = this.runs.peekLast();
@@ -71,7 +71,7 @@ export class UnheardEvents {
       return;
     }
     if (this.runs.length >= MAX_RUNS) this.runs.shift();
-    this.runs.push({ sequence, count: 1, groupPattern, zones: zones?.slice(), hasOwnListener });
+    this.runs.push({ sequence, count: 1, groupPattern, zones, hasOwnListener });
   }
 
   /** Forgets the events up to a sequence. Returns how many of them are no loss. */

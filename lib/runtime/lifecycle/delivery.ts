@@ -68,9 +68,9 @@ export class Delivery {
       this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||
       parts.handlerLoad(sender.self)?.utilization === 1;
     const pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling);
-    const sender: DirectSender = new DirectSender(parts, this.notices, pacer, (entry, to) =>
-      this.order.holdsPlainEvent(entry, to),
-    );
+    const dropRoutes = (): void => this.emitter.addresser.dropRoutes();
+    const isHeld: DirectSender['isHeld'] = (entry, to) => this.order.holdsPlainEvent(entry, to);
+    const sender: DirectSender = new DirectSender(parts, this.notices, pacer, isHeld, dropRoutes);
     this.pacer = pacer;
     this.sender = sender;
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
@@ -80,7 +80,7 @@ export class Delivery {
     );
     this.heir = new Heir(parts);
     this.groupReceiver = new GroupReceiver(parts, () => this.groupSender);
-    const known = new KnownGroups();
+    const known = new KnownGroups(dropRoutes);
     this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver, known, {
       expectsEarlierEvents: member => this.groups.isLearning(member) || this.services.isAboutToSend(member),
       holdsGroupEvent: (event, member, now) => this.order.holdsGroupEvent(event, member, now),

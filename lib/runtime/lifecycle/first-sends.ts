@@ -42,9 +42,9 @@ interface Arrival extends PromiseWithResolvers<void> {
  * are never delayed. Times are monotonic ms.
  */
 export class FirstSends implements JoinWait {
+  /** Whether no later emit waits: the node has joined and knows its members' groups, or has turned out to be alone. */
+  isOver: boolean;
   private readonly startedAt: number;
-  /** False once the node has joined and knows its members' groups, or has turned out to be alone. */
-  private expectsJoin: boolean;
   private arrival: Arrival | undefined;
   /** Before this, a server waits too. */
   private serverWaitsUntil = -Infinity;
@@ -62,12 +62,7 @@ export class FirstSends implements JoinWait {
     // A test that asks for a free port would wait for a default seed that nobody binds.
     const isLoneTest = isPeersDefault && !isBindFlexible && isTestWorker(process.env);
     // A test may await an emit while its virtual network stands still.
-    this.expectsJoin = network === udpNetwork && !isLoneTest;
-  }
-
-  /** Whether no later emit waits for the join. */
-  get isOver(): boolean {
-    return !this.expectsJoin;
+    this.isOver = network !== udpNetwork || isLoneTest;
   }
 
   /** Call after an emit. Only an event that nothing on this node has taken may fail. */
@@ -76,7 +71,7 @@ export class FirstSends implements JoinWait {
     const { now } = this;
     if (this.isStranded(now) && event === undefined) return undefined;
     if (this.arrival === undefined && !this.isJoining(now)) {
-      this.expectsJoin = false;
+      this.isOver = true;
       return undefined;
     }
     if (this.releaseServer(now)) return undefined;
@@ -99,7 +94,7 @@ export class FirstSends implements JoinWait {
   }
 
   stop(): void {
-    this.expectsJoin = false;
+    this.isOver = true;
     for (const { resolve } of this.jobs.values()) resolve();
     this.failUnsent(GwyhClosedError, 'this instance has closed before it joined its cluster');
     this.release();
@@ -197,7 +192,7 @@ export class FirstSends implements JoinWait {
     for (const event of events.keys())
       events.set(event, emitter.addresser.findRequestOnlyError(event.pattern, event.routedAs));
     this.withholdFromGroups([...events.keys()].filter(event => events.get(event) !== undefined));
-    this.expectsJoin = groups.profilesAtJoin.areAwaitedAt(now) && !groups.hasEmitted;
+    this.isOver = groups.hasEmitted || !groups.profilesAtJoin.areAwaitedAt(now);
     this.release();
   }
 

@@ -26,6 +26,8 @@ export type GapTracking = Pick<Gaps, 'settleAll'>;
 export class Preambles {
   /** May send on such a channel, ahead of the message that the calling code is about to send. */
   beforeMessage: BeforeMessage | undefined = undefined;
+  /** Whether any such channel is open. */
+  isInUse = false;
   private readonly channels: AheadChannel[] = [];
   private readonly byId = new Map<string, AheadChannel>();
   private readonly overheard = new OverheardMessages();
@@ -50,6 +52,7 @@ export class Preambles {
   open(channelId: string, onMissed: ((info: MissedInfo) => void) | undefined): void {
     if (!this.has(channelId)) {
       const channel = new AheadChannel(channelId, this.settings.network, this.listeners, this.missed);
+      this.isInUse = true;
       this.channels.push(channel);
       this.byId.set(channelId, channel);
     }
@@ -84,7 +87,6 @@ export class Preambles {
 
   /** The caller must write them into the member's stream. */
   takeForMember(id: NodeId): readonly Uint8Array[] | undefined {
-    if (this.channels.length === 0) return undefined;
     let preambles: readonly Uint8Array[] | undefined;
     for (const channel of this.channels) {
       if (!channel.sent.hasNewsForMember(id)) continue;
@@ -104,7 +106,6 @@ export class Preambles {
 
   /** The caller must gossip them in that lane of the send queue. */
   takeForGossip(lane: string): readonly Uint8Array[] {
-    if (this.channels.length === 0) return NONE;
     let preambles = NONE;
     for (const channel of this.channels) {
       if (!channel.sent.hasNewsForLane(lane)) continue;

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { createSession } from '../../../lib/engine/crypto/handshake/session-keys.js';
-import { Secret } from '../../../lib/runtime/config/secret.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
 import { RunningNode } from '../../../lib/runtime/lifecycle/running-node.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
@@ -26,7 +25,7 @@ export function wireNode({ network, ...options }, { socket = {}, settings = {} }
   Object.assign(parts.settings, settings);
   node.socket = Object.assign(socket, { address: ADDRESS });
   const running = new RunningNode(parts, statusService, KEYRING, node.socket);
-  node.core = new Secret(running);
+  node.runOn(running);
   return { node, parts, running, engine: running.engine, pump: running.pump, messaging: running.messaging };
 }
 

@@ -2,7 +2,7 @@ import type { GwyhEngine } from '../../../engine/index.js';
 import type { Audience } from './audiences.js';
 
 /** Up to this many listeners, an emitter sends the copies at any rate. */
-const MANY_LISTENERS = 64;
+export const MANY_LISTENERS = 64;
 
 /**
  * What an emitter uploads in one second to a larger audience that is half of the cluster. This fits 10 Mbit/s. It grows
@@ -38,9 +38,8 @@ export class CopyAllowance {
 
   constructor(private readonly engine: Pick<GwyhEngine, 'unicast'>) {}
 
-  /** Counts an event, and returns whether the emitter should send each listener a copy. */
+  /** Counts an event for more than `MANY_LISTENERS`, and returns whether the emitter should send each listener a copy. */
   admits(audience: Audience, payloadBytes: number, now: number): boolean {
-    if (audience.size <= MANY_LISTENERS) return true;
     if (now - this.secondAt >= SECOND_MS) this.beginSecond(audience, now);
     const bytes = audience.size * (payloadBytes + COPY_OVERHEAD_BYTES);
     const share = bytes / this.allowanceFor(audience);

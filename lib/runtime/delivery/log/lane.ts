@@ -17,12 +17,14 @@ export class Lane {
   lastExpired = 0;
   gossiped = new GossipOrder();
   gossipedAt = -Infinity;
+  /** Whether the last event was gossiped. */
+  followsGossip = false;
   /** The values of `last` and `offset` that were announced in the broadcast stream. */
   fence = { last: 0, offset: 0 };
   readonly positions = new Positions(GROWTH);
   /** The positions of the batches that have left the log. */
   readonly expired = new Positions(GROWTH);
-  private latest: { run: GossipRun; bystanders: object; offset: number } | undefined;
+  private latest: { run: GossipRun; bystanders: object } | undefined;
 
   constructor(
     readonly name: string,
@@ -31,18 +33,13 @@ export class Lane {
     this.topic = new Topic(name);
   }
 
-  /** Whether the last event was gossiped. */
-  get followsGossip(): boolean {
-    return this.latest?.offset === this.offset;
-  }
-
   /** The run that the next gossiped event belongs to. @param bystanders also identifies the audience, and so the zones. */
   runFor(zones: readonly string[] | undefined, bystanders: ReadonlySet<LaneInterest>): GossipRun {
-    const { latest, offset } = this;
-    if (latest?.bystanders === bystanders && this.followsGossip) return latest.run;
+    if (this.followsGossip && this.latest?.bystanders === bystanders) return this.latest.run;
     const run = { sequence: 0, queued: 0 };
     this.gossiped = this.gossiped.append(run, zones, bystanders);
-    this.latest = { run, bystanders, offset };
+    this.latest = { run, bystanders };
+    this.followsGossip = true;
     return run;
   }
 }

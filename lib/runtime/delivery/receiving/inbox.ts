@@ -60,6 +60,8 @@ export type InboxParts = Pick<
 export class Inbox {
   /** Whether the emitter may be holding events back. */
   isOpen = false;
+  /** Whether the emitter's last message said that it holds no further events, which explains a silence. */
+  isEmitterIdle = false;
   /** Whether the emitter's farewell, or a referral to it, has arrived. */
   hasFarewell = false;
   /** Memory of the held messages. */

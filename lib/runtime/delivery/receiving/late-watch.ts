@@ -1,4 +1,3 @@
-import { type EventsMessage, Flag } from '../messages/direct-messages.js';
 import { GOSSIP_INTERVAL_MS, WARNING_INTERVAL_MS } from '../messages/late-budget.js';
 import type { Inbox } from './inbox.js';
 import { TICK_MS } from './ticks.js';
@@ -25,8 +24,6 @@ export class LateWatch {
   /** The last event that the emitter has forewarned of, and the tick since which it has been silent. */
   private forewarned = 0;
   private silentSince = 0;
-  /** Whether the emitter's last message said that it holds no further events, which explains a silence. */
-  private isEmitterIdle = false;
   private readonly deferred: GossipedWarning[] = [];
   /** The last warning that applied to this node, until the next one is due. */
   private applied: GossipedWarning | undefined;
@@ -37,9 +34,8 @@ export class LateWatch {
     return this.isForewarned || this.deferred.length > 0 || this.applied !== undefined;
   }
 
-  recordMessage({ flags, count }: EventsMessage): void {
+  recordMessage(): void {
     this.silentSince = this.ticks;
-    if (!(flags & Flag.late)) this.isEmitterIdle = count === 0 && !(flags & Flag.more);
   }
 
   /** The events up to the sequence are overdue once the emitter has been silent for a warning interval. */
@@ -85,7 +81,7 @@ export class LateWatch {
   private endWaitForNext({ nextOverdue }: GossipedWarning): void {
     const { inbox } = this;
     this.applied = undefined;
-    const hasCaughtUp = inbox.received >= nextOverdue && (this.isEmitterIdle || inbox.hasFarewell);
+    const hasCaughtUp = inbox.received >= nextOverdue && (inbox.isEmitterIdle || inbox.hasFarewell);
     if (this.isEmitterSilent && !hasCaughtUp) inbox.reportMissed('delayed');
   }
 }

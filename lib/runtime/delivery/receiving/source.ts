@@ -79,7 +79,8 @@ export class Source {
   readonly inbox: Inbox;
   readonly reports: ProgressReports;
   private readonly requests = new HeldRequests();
-  private readonly lateWatch: LateWatch;
+  /** Undefined until the emitter's first warning. */
+  private lateWatch: LateWatch | undefined;
   private readonly foreignRepairs: ForeignRepairs;
   private greeting: OpenGreeting | undefined;
   /** The epoch of the profile that the emitter was last sent because it used an older one. */
@@ -98,7 +99,6 @@ export class Source {
     private readonly host: SourceHost,
   ) {
     this.inbox = new Inbox(id, lane, host.parts, host.service);
-    this.lateWatch = new LateWatch(this.inbox);
     this.foreignRepairs = new ForeignRepairs(this.inbox);
     this.reports = new ProgressReports(this.inbox, host.parts, host.notices, () => host.watch(this));
   }
@@ -128,12 +128,13 @@ export class Source {
   receiveEvents(message: EventsMessage, epoch: number, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { inbox, reports } = this;
     const { flags, last, count } = message;
-    this.lateWatch.recordMessage(message);
+    const isPoll = count === 0;
+    this.lateWatch?.recordMessage();
     if (flags & Flag.late) return this.receiveWarning(message);
+    inbox.isEmitterIdle = isPoll && !(flags & Flag.more);
     if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
     reports.way = isByNotice ? 'notice' : 'unicast';
     if (flags & Flag.behind) this.host.parts.leftBehind.leftBehind(inbox.id);
-    const isPoll = count === 0;
     switch (this.continuityOf(message, epoch)) {
       case 'next':
         inbox.isOpen = (flags & Flag.more) !== 0;
@@ -182,10 +183,10 @@ export class Source {
     if (late === undefined || late === 'forewarning') {
       this.beginWait(expected);
       inbox.setFence(offset, expected);
-      if (late === 'forewarning') this.lateWatch.forewarn(expected);
+      if (late === 'forewarning') this.watchLate().forewarn(expected);
     } else {
       // Expecting overdue events would make this node ask for them, over a link that is full already.
-      this.lateWatch.receiveGossiped(this.readPositions(overdue, followsGossip), expected, late);
+      this.watchLate().receiveGossiped(this.readPositions(overdue, followsGossip), expected, late);
     }
     this.update();
   }
@@ -226,7 +227,7 @@ export class Source {
     this.stalledTicks = isStalled ? this.stalledTicks + 1 : 0;
     this.deliveriesAtTick = inbox.deliveries;
     reports.countTick();
-    this.lateWatch.tick();
+    this.lateWatch?.tick();
     const isLive = this.host.parts.messenger.isLive(inbox.id);
     if (this.stalledTicks >= this.maxStalledTicks(isLive)) {
       inbox.giveUp(isLive ? 'delayed' : 'lost');
@@ -279,7 +280,7 @@ export class Source {
     if (greeting !== undefined && inbox.isDue(greeting)) this.answerGreeting(greeting);
     reports.completeAnswer();
     if (!this.holdsRequests) requests.serveAll();
-    if (this.state !== 'complete' || this.lateWatch.needsTicks || reports.isWatchingHandlers) {
+    if (this.state !== 'complete' || this.lateWatch?.needsTicks || reports.isWatchingHandlers) {
       host.watch(this);
       if (inbox.heldBytes > 0) host.limitHeldBytes();
     } else {
@@ -289,10 +290,15 @@ export class Source {
     }
   }
 
+  private watchLate(): LateWatch {
+    this.lateWatch ??= new LateWatch(this.inbox);
+    return this.lateWatch;
+  }
+
   /** A warning that calls no event overdue is a forewarning. */
   private receiveWarning({ previous, last }: EventsMessage): void {
     if (previous > 0) return this.inbox.reportOverdue(previous, last);
-    this.lateWatch.forewarn(last);
+    this.watchLate().forewarn(last);
     this.update();
   }
 

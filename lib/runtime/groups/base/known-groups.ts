@@ -75,6 +75,9 @@ export class KnownGroups {
   private vacant = new Map<Subscription, number>();
   private readonly cached = new LookupCache<string, readonly Destination[]>();
 
+  /** @param onChange called when `find()` may have another result. */
+  constructor(private readonly onChange: () => void) {}
+
   /** Since when the oldest vacant subscription has had no member. Infinity if there is none. */
   get vacantSince(): number {
     return this.vacant.values().next().value ?? Infinity;
@@ -93,7 +96,7 @@ export class KnownGroups {
     const key = JSON.stringify([group, pattern, service]);
     const matches = matcherOf(pattern, isText);
     this.expected.set(key, { ...expectation, matches, since: this.expected.get(key)?.since ?? since });
-    this.cached.clear();
+    this.forgetLookups();
   }
 
   isExpected({ group, pattern }: Pick<Subscription, 'group' | 'pattern'>): boolean {
@@ -220,6 +223,7 @@ export class KnownGroups {
   private forgetLookups(): void {
     this.index = undefined;
     this.cached.clear();
+    this.onChange();
   }
 
   private expecting(pattern: string): Expected[] {

@@ -178,9 +178,9 @@ describe('a group without members', () => {
     join(['h b']).become('left');
     lab.pass(599_000);
     lab.emit();
-    expect(lab.delivery.groups.refuseUnrouted('a', [])).toBeInstanceOf(GwyhMessageTooLargeError);
+    expect(() => lab.delivery.emitter.emit([], undefined, 'a')).toThrow(GwyhMessageTooLargeError);
     lab.pass(2_000);
-    expect([lab.delivery.groups.refuseUnrouted('a', []), lab.logs]).toEqual([
+    expect([lab.delivery.groups.throwIfUnrouted('a', []), lab.logs]).toEqual([
       undefined,
       [expect.stringContaining('"g" has had no member')],
     ]);
@@ -204,7 +204,7 @@ describe('a group without members', () => {
   });
 
   it('is forgotten early beyond 4,096 patterns', () => {
-    const known = new KnownGroups();
+    const known = new KnownGroups(() => {});
     known.addVacancies(
       times(4_097, i => vacancy(i, `a.${i}`)).flatMap(each => [each, [...each, 'shop']]),
       0,
@@ -216,7 +216,7 @@ describe('a group without members', () => {
 describe('a lookup', () => {
   let known;
   beforeEach(() => {
-    known = new KnownGroups();
+    known = new KnownGroups(() => {});
     known.addVacancies([vacancy(0), vacancy(0, 'b.*')], 0);
   });
 
