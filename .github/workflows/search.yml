@@ -33,11 +33,11 @@ jobs:
 
   soak:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
           node-version: 26
       - run: npm ci
-      - run: npm run test:system -- load --only soak
+      - run: npm run test:system -- load --only soak,service

@@ -3,14 +3,15 @@ import { parseArgs } from 'node:util';
 import { runProgram, UsageError } from '../../support/processes/program.js';
 import { largeMessages } from './large-messages.js';
 import { type Figure, isMissed, table } from './limit.js';
+import { serviceSoak } from './service-soak.js';
 import { soak } from './soak.js';
 import { tightLoop } from './tight-loop.js';
 
 const HELP = `Load-tests real processes on loopback.
 
 Nest applications emit as fast as they can, first awaiting each emit and then not. Next, several processes send large
-messages at once. Finally, a soak test mixes broadcasts, crashes, leaves, restarts and pauses. Reports losses, memory,
-event loop lag, recovery time and leaks.
+messages at once. A soak test mixes broadcasts, crashes, leaves, restarts and pauses. A second one does that to a
+service with the shared store and a rate limit. Reports losses, memory, event loop lag, recovery time and leaks.
 
   npm run test:system -- load
   npm run --silent test:system -- load --awaited 3 --unawaited 1 --json
@@ -23,8 +24,9 @@ Options:
   --large-processes <n>  processes for large messages (8)
   --senders <n>          how many of them send one (3)
   --large-bytes <n>      size of each large message (16777216)
-  --soak <s>             duration of the soak test (600), plus 16 idle minutes
-  --only <part,...>      loops, large, soak: these parts only
+  --soak <s>             duration of each soak test (600), plus about 17 idle minutes
+  --snapshots <folder>   saves heap snapshots of the service's surviving replica there
+  --only <part,...>      loops, large, soak, service: these parts only
   --json                 one JSON list on stdout in place of a table; progress is on stderr
   --help
 
@@ -34,7 +36,7 @@ Exits with 1 when a limit is missed. Times and lags depend on the available CPU.
 /** Nothing may take longer, ms. */
 const HANG_MS = 120_000;
 
-const PARTS = ['loops', 'large', 'soak'];
+const PARTS = ['loops', 'large', 'soak', 'service'];
 
 const tell = (text: string) => void process.stderr.write(`${text}\n`);
 
@@ -49,6 +51,7 @@ async function main(): Promise<number> {
       senders: { type: 'string', default: '3' },
       'large-bytes': { type: 'string', default: '16777216' },
       soak: { type: 'string', default: '600' },
+      snapshots: { type: 'string' },
       only: { type: 'string', default: PARTS.join() },
       json: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
@@ -97,6 +100,10 @@ async function main(): Promise<number> {
   }
   if (parts.includes('soak')) {
     figures.push(...(await soak({ processes: processes!, ms: 1_000 * soakSeconds!, hangMs: HANG_MS }, tell)));
+  }
+  if (parts.includes('service')) {
+    const service = { processes: processes!, ms: 1_000 * soakSeconds!, snapshotFolder: values.snapshots };
+    figures.push(...(await serviceSoak(service, tell)));
   }
   process.stdout.write(values.json ? `${JSON.stringify(figures)}\n` : table(figures));
   return figures.some(isMissed) ? 1 : 0;
