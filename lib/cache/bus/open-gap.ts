@@ -9,8 +9,8 @@ export class OpenGap {
   /** When the first and the last of those messages came. */
   readonly first: Moment;
   last: Moment;
-  private waiting: Promise<void> | undefined;
-  private endWait: (() => void) | undefined;
+  private readonly ended = Promise.withResolvers<void>();
+  private cancelTimer: (() => void) | undefined;
 
   constructor(private readonly clock: GwyhNode['clock']) {
     this.first = momentOf(clock);
@@ -27,17 +27,12 @@ export class OpenGap {
 
   /** Resolves when the gap has ended, or is too old to wait for. */
   wait(): Promise<void> {
-    this.waiting ??= new Promise(resolve => {
-      const cancel = this.clock.schedule(this.first.at + MAX_WAIT_MS, resolve);
-      this.endWait = () => {
-        cancel();
-        resolve();
-      };
-    });
-    return this.waiting;
+    this.cancelTimer ??= this.clock.schedule(this.first.at + MAX_WAIT_MS, this.ended.resolve);
+    return this.ended.promise;
   }
 
   end(): void {
-    this.endWait?.();
+    this.cancelTimer?.();
+    this.ended.resolve();
   }
 }
