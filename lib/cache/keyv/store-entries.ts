@@ -212,7 +212,7 @@ export class StoreEntries {
     if (kind === 'loaded' && client.isBypassing) return refuse('bypass');
     const flaw = findKeyFlaw(this.namespace!, withoutUrl(key.own));
     if (flaw !== undefined) return refuse('key', flaw);
-    const encoding = values.encode(key.own, entry.value, this.node.maxMessageBytes - maxRowBytes(name));
+    const encoding = values.encode(entry.value, this.node.maxMessageBytes - maxRowBytes(name));
     if (typeof encoding === 'string') return refuse('uncopyable', encoding);
     const value = { ...encoding.value, isText: entry.isText };
     if (sizeOf({ ...name, value }) > table.maxBytes)

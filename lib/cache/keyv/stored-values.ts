@@ -64,7 +64,7 @@ export class StoredValues {
   }
 
   /** Learns the value's classes. Returns the reason as a clause if it cannot even be copied. */
-  encode(key: string, value: unknown, maxBodyBytes: number): Encoding | string {
+  encode(value: unknown, maxBodyBytes: number): Encoding | string {
     const plain = this.encodePlain(value);
     if (plain !== undefined && plain.body.length <= maxBodyBytes) return { value: storedForm(plain) };
     if (typeof value === 'string')
@@ -76,7 +76,7 @@ export class StoredValues {
     for (const type of classes) if (type !== undefined) this.codec.classes.add(type);
     // Data without classes hides no fields, so it may arrive thawed, or with a prototype that it lacked.
     const data = classes.length === 0 ? this.encodeData(value) : undefined;
-    const encoded: EncodedValue | Refusal = data ?? this.codec.encode(key, value, undefined);
+    const encoded: EncodedValue | Refusal = data ?? this.codec.encode(value, undefined);
     if ('body' in encoded && encoded.body.length <= maxBodyBytes)
       return { value: storedForm(encoded), unlisted: classes.find(type => !this.listed.has(type!)) };
     const obstacle = (encoded as Refusal).obstacle?.replace(', or set "distribute: false"', '') ?? TOO_LARGE;

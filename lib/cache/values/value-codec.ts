@@ -1,17 +1,11 @@
 import { serialize } from 'node:v8';
-import { LRUCache } from 'lru-cache';
 import type { Class, ValueFunction } from '../base/cache-options.js';
-import { PREFIX_TABLE, prefixOf } from '../base/key-prefix.js';
 import { ClassList } from './class-list.js';
 import { classify } from './classify.js';
 import { deserialize } from './deserialize.js';
 import { fingerprintOf } from './fingerprint.js';
 import { flatten, type FlatValue, rebuild } from './flat-value.js';
 import { describeObstacle } from './obstacle.js';
-
-/** After this many failed trials in a row, a prefix gets only one trial in `TRIAL_INTERVAL_MS`. */
-const MAX_FAILED_TRIALS = 3;
-const TRIAL_INTERVAL_MS = 10_000;
 
 export interface EncodedValue {
   readonly body: Uint8Array;
@@ -25,18 +19,11 @@ export interface Refusal {
   readonly obstacle?: string;
 }
 
-interface FailedTrials {
-  readonly count: number;
-  readonly lastAt: number;
-  readonly refusal: Refusal;
-}
-
 const TOO_LARGE: Refusal = { reason: 'size' };
 
 /** Serializes the values that arrive the same. A *trial* finds that out by decoding the value as a reader would. */
 export class ValueCodec {
   readonly classes: ClassList;
-  private readonly failedTrials = new LRUCache<string, FailedTrials>(PREFIX_TABLE);
 
   constructor(
     classes: readonly Class[],
@@ -45,12 +32,12 @@ export class ValueCodec {
     this.classes = new ClassList(classes);
   }
 
-  encode(key: string, value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {
+  encode(value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {
     try {
       const kind = classify(value, this.classes, this.maxBytes);
       if (kind === 'too-large') return TOO_LARGE;
       const isRevived = revive !== undefined && value !== null;
-      if (kind === 'doubtful' || isRevived) return this.tryUnlessHopeless(key, value, revive);
+      if (kind === 'doubtful' || isRevived) return this.runTrial(value, revive);
       const body = serialize(kind === 'plain' ? [value] : flatten(value, this.classes));
       return body.length > this.maxBytes ? TOO_LARGE : { body };
     } catch {
@@ -69,19 +56,6 @@ export class ValueCodec {
     } catch {
       return undefined;
     }
-  }
-
-  private tryUnlessHopeless(key: string, value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {
-    // Two methods with one prefix may differ in having `revive`.
-    const prefix = `${typeof revive} ${prefixOf(key)}`;
-    const failed = this.failedTrials.get(prefix);
-    const now = performance.now();
-    if (failed && failed.count >= MAX_FAILED_TRIALS && now < failed.lastAt + TRIAL_INTERVAL_MS) return failed.refusal;
-    const result = this.runTrial(value, revive);
-    if ('body' in result) this.failedTrials.delete(prefix);
-    else if (result.reason === 'class')
-      this.failedTrials.set(prefix, { count: (failed?.count ?? 0) + 1, lastAt: now, refusal: result });
-    return result;
   }
 
   private runTrial(value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {

@@ -103,6 +103,13 @@ it.each([
   expect(cluster.warnings).toEqual([expect.stringMatching(warning)]);
 });
 
+it('state travels after any number of values that could not', async () => {
+  const { set, read } = await start({ store: { classes: [Account] } });
+  for (let i = 0; i < 10; i++) await set(Object.defineProperty(new Account(), 'salt', { value: 1 }));
+  await set(new Set([new Account()]));
+  expect(await read()).toStrictEqual(Array(2).fill(new Set([new Account()])));
+});
+
 it.each([
   [200, undefined],
   ['0.2s', undefined],

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ClassList } from '../../../../lib/cache/values/class-list.js';
 import { classify } from '../../../../lib/cache/values/classify.js';
 import { fingerprintOf } from '../../../../lib/cache/values/fingerprint.js';
@@ -107,14 +107,14 @@ it.each([
   [new Set([Object.assign(new Other(), { constructor: Other })]), '"[0]" is an instance of "Other". Add that class'],
   [new Map([['k', Object.freeze({})]]), '"[0][1]" is frozen.'],
 ])('a value that cannot travel is explained (%#)', (value, text) => {
-  expect(new ValueCodec([Row], 1_000).encode('k', value)).toEqual({
+  expect(new ValueCodec([Row], 1_000).encode(value)).toEqual({
     reason: 'class',
     obstacle: expect.stringContaining(text),
   });
 });
 
 it('a revive function that changes the data is named, although it restores the class', () => {
-  const { obstacle } = new ValueCodec([], 1_000).encode('k', [new Other()], () => [
+  const { obstacle } = new ValueCodec([], 1_000).encode([new Other()], () => [
     Object.assign(new Other(), { id: 2 }),
   ]);
   expect(obstacle).toMatch(/^If it has a "revive" function/);
@@ -122,15 +122,15 @@ it('a revive function that changes the data is named, although it restores the c
 
 it('a proxy of plain data is refused, and null is never revived', () => {
   const [codec, revive] = [new ValueCodec([], 1_000), vi.fn<() => void>()];
-  expect(codec.encode('k', new Proxy({}, {})).obstacle).toContain('It holds a Proxy');
-  const encoded = codec.encode('k', null, revive);
+  expect(codec.encode(new Proxy({}, {})).obstacle).toContain('It holds a Proxy');
+  const encoded = codec.encode(null, revive);
   expect([encoded.fingerprint, codec.decode(encoded, revive), revive.mock.calls]).toEqual([undefined, null, []]);
 });
 
 it.each([[Buffer.alloc(101)], [new Set(['x'.repeat(101)])], [['x'.repeat(101), []]]])(
   'a value above the limit is refused (%#)',
   value => {
-    expect(new ValueCodec([], 100).encode('k', value)).toEqual({ reason: 'size' });
+    expect(new ValueCodec([], 100).encode(value)).toEqual({ reason: 'size' });
   },
 );
 
@@ -139,25 +139,7 @@ it('maps and sets keep their listed instances, and their cycles', () => {
   const [map, set] = [new Map([[row, new Row()]]), new Set([row])];
   map.set('self', map);
   set.add(set);
-  const arrived = codec.decode(codec.encode('k', { map, set }));
+  const arrived = codec.decode(codec.encode({ map, set }));
   expect(arrived).toStrictEqual({ map, set });
   expect([...arrived.set][0].constructor).toBe(Row);
-});
-
-it('after three failed trials in a row, a prefix is tried once in 10 s', () => {
-  let now = 50_000;
-  performance.now = () => now;
-  onTestFinished(() => void delete performance.now);
-  const codec = new ValueCodec([], 100);
-  const travels = (value, key = 'k:1') => 'body' in codec.encode(key, value);
-  const [good, bad, large] = [new Set(), new Other(), new Set(['x'.repeat(200)])];
-  expect(
-    [bad, bad, large, good, bad, good, bad, bad, bad, good]
-      .map(each => travels(each))
-      .flatMap((ok, i) => (ok ? i : [])),
-  ).toEqual([3, 5]);
-  now += 9_999;
-  expect([travels(good, 'k:2'), travels(good, 'other')]).toEqual([false, true]);
-  now++;
-  expect(travels(good)).toBe(true);
 });
