@@ -62,7 +62,7 @@ export class ValueCodec {
     const { classes } = this;
     let arrived: unknown;
     try {
-      const body = serialize(classes.isEmpty ? [value] : flatten(value, classes));
+      const body = serialize(flatten(value, classes));
       if (body.length > this.maxBytes) return TOO_LARGE;
       arrived = applyRevive(this.deserialize(body), revive);
       const fingerprint = fingerprintOf(value, classes);
