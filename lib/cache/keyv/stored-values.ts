@@ -1,11 +1,9 @@
-import { serialize } from 'node:v8';
 import { LRUCache } from 'lru-cache';
 import type { Class } from '../base/cache-options.js';
 import { isObject } from '../base/difference.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
 import { digestOf } from '../base/invalidation.js';
-import { sourceOf, typeOf } from '../values/classes.js';
-import { classify } from '../values/classify.js';
+import { isClass, typeOf } from '../values/classes.js';
 import { Snapshot } from '../values/snapshot.js';
 import { type EncodedValue, type Refusal, ValueCodec } from '../values/value-codec.js';
 import type { StoredValue } from './row.js';
@@ -40,10 +38,7 @@ export class StoredValues {
   private readonly snapshots: LRUCache<StoredValue, Snapshot>;
   private decodings = 0;
 
-  constructor(
-    private readonly maxMessageBytes: number,
-    maxBytes: number,
-  ) {
+  constructor(maxMessageBytes: number, maxBytes: number) {
     this.codec = new ValueCodec([], maxMessageBytes);
     this.snapshots = new LRUCache({
       maxSize: Math.ceil(Math.min(maxBytes, Number.MAX_SAFE_INTEGER) * SNAPSHOT_SHARE),
@@ -65,7 +60,7 @@ export class StoredValues {
 
   /** Learns the value's classes. Returns the reason as a clause if it cannot even be copied. */
   encode(value: unknown, maxBodyBytes: number): Encoding | string {
-    const plain = this.encodePlain(value);
+    const plain = this.codec.encodeData(value, 'if-plain');
     if (plain !== undefined && plain.body.length <= maxBodyBytes) return { value: storedForm(plain) };
     if (typeof value === 'string')
       return { value: { snapshot: { copy: () => value }, bytes: value.length }, obstacle: TOO_LARGE };
@@ -75,7 +70,7 @@ export class StoredValues {
     const classes = types.filter(type => type === undefined || !isDataClass(type));
     for (const type of classes) if (type !== undefined) this.codec.classes.add(type);
     // Data without classes hides no fields, so it may arrive thawed, or with a prototype that it lacked.
-    const data = classes.length === 0 ? this.encodeData(value) : undefined;
+    const data = classes.length === 0 ? this.codec.encodeData(value, 'as-it-is') : undefined;
     const encoded: EncodedValue | Refusal = data ?? this.codec.encode(value, undefined);
     if ('body' in encoded && encoded.body.length <= maxBodyBytes)
       return { value: storedForm(encoded), unlisted: classes.find(type => !this.listed.has(type!)) };
@@ -95,28 +90,11 @@ export class StoredValues {
     if (typeof taken !== 'string') this.snapshots.set(stored, taken);
     return value;
   }
-
-  private encodePlain(value: unknown): EncodedValue | undefined {
-    try {
-      return classify(value, this.codec.classes, this.maxMessageBytes) === 'plain' ? this.encodeData(value) : undefined;
-    } catch {
-      // A proxy may refuse inspection.
-      return undefined;
-    }
-  }
-
-  private encodeData(value: unknown): EncodedValue | undefined {
-    try {
-      return { body: serialize([value]) };
-    } catch {
-      return undefined;
-    }
-  }
 }
 
 /** An entity may have the name of a built-in class. */
 function isDataClass(type: Class): boolean {
-  return DATA_CLASS.test(type.name) && !sourceOf(type).startsWith('class');
+  return DATA_CLASS.test(type.name) && !isClass(type);
 }
 
 /** Hashes what Keyv would serialize, as release 0.16.0 does. Undefined if equal texts would not show equal values. */

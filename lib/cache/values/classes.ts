@@ -56,6 +56,11 @@ export function sourceOf(code: unknown): string {
   return typeof code === 'function' ? Function.prototype.toString.call(code) : '';
 }
 
+/** Whether it is written with `class`, and so is neither built in nor a closure. */
+export function isClass(code: unknown): boolean {
+  return /^class\b/.test(sourceOf(code));
+}
+
 /** The object and its prototypes. */
 export function chainOf(object: unknown): object[] {
   try {

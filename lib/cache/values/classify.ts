@@ -1,13 +1,15 @@
 import { types } from 'node:util';
 import { type ClassList, isOwnConstructor } from './class-list.js';
+import { isClass } from './classes.js';
 
 /**
  * - `plain`: primitives, plain objects, arrays, dates and buffers, which are known to arrive the same.
  * - `listed`: those, and instances of listed classes.
+ * - `unlisted`: an instance of another class, which only a `revive` function can bring back.
  * - `doubtful`: anything else. Only a trial shows whether it arrives the same.
  * - `too-large`: its names and strings alone exceed `maxBytes`. The walk ends there.
  */
-export type ValueKind = 'plain' | 'listed' | 'doubtful' | 'too-large';
+export type ValueKind = 'plain' | 'listed' | 'unlisted' | 'doubtful' | 'too-large';
 
 /** Walks a value once, and runs no getter. */
 export function classify(root: unknown, classes: ClassList, maxBytes: number): ValueKind {
@@ -16,7 +18,7 @@ export function classify(root: unknown, classes: ClassList, maxBytes: number): V
   // The loop also visits what it adds.
   const objects = new Set<object>([[root]]);
   for (const object of objects) {
-    const prototype: unknown = Object.getPrototypeOf(object);
+    const prototype: object | null = Object.getPrototypeOf(object);
     if (prototype === Buffer.prototype) continue;
     if (!Object.isExtensible(object)) return 'doubtful';
     if (Array.isArray(object)) minBytes += object.length;
@@ -27,7 +29,7 @@ export function classify(root: unknown, classes: ClassList, maxBytes: number): V
     const isPlain = isArray || prototype === Object.prototype;
     const listed = isPlain ? undefined : classes.classOf(object);
     if (listed !== undefined) kind = 'listed';
-    else if (!isPlain) return 'doubtful';
+    else if (!isPlain) return isClass(prototype?.constructor) ? 'unlisted' : 'doubtful';
 
     for (const name of names) {
       if (isArray && name === 'length') continue;

@@ -37,11 +37,23 @@ export class ValueCodec {
       const kind = classify(value, this.classes, this.maxBytes);
       if (kind === 'too-large') return TOO_LARGE;
       const isRevived = revive !== undefined && value !== null;
+      if (kind === 'unlisted' && !isRevived) return this.refuse(value, undefined);
       if (kind === 'doubtful' || isRevived) return this.runTrial(value, revive);
       const body = serialize(kind === 'plain' ? [value] : flatten(value, this.classes));
       return body.length > this.maxBytes ? TOO_LARGE : { body };
     } catch {
       return { reason: 'class', obstacle: 'It holds a Proxy, or is nested too deeply. Cache plain data.' };
+    }
+  }
+
+  /** Takes no trial, and keeps no classes. Undefined if the value is not plain as required, or cannot be serialized. */
+  encodeData(value: unknown, how: 'if-plain' | 'as-it-is'): EncodedValue | undefined {
+    try {
+      if (how === 'if-plain' && classify(value, this.classes, this.maxBytes) !== 'plain') return undefined;
+      return { body: serialize([value]) };
+    } catch {
+      // A proxy may refuse inspection.
+      return undefined;
     }
   }
 
@@ -70,7 +82,11 @@ export class ValueCodec {
     } catch {
       // The error's message may quote the value.
     }
-    return { reason: 'class', obstacle: describeObstacle(value, arrived, classes) };
+    return this.refuse(value, arrived);
+  }
+
+  private refuse(value: unknown, arrived: unknown): Refusal {
+    return { reason: 'class', obstacle: describeObstacle(value, arrived, this.classes) };
   }
 
   private deserialize(body: Uint8Array): unknown {

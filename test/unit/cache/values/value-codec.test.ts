@@ -40,8 +40,8 @@ it.each([
   ['plain', ['x'.repeat(97), []]],
   ['too-large', ['x'.repeat(98), []]],
   ['too-large', { ['x'.repeat(100)]: {} }],
+  ['unlisted', [new Other()]],
   ...[
-    new Other(),
     Object.preventExtensions({}),
     Object.assign(new Date(0), { a: 1 }),
     Object.create(Date.prototype),
