@@ -27,8 +27,7 @@ export class HeldValues {
   }
 
   set(id: string, value: HeldValue, since: Moment, bytes: number): void {
-    const { maxBytes } = this.entries.settings;
-    if (bytes > maxBytes) return;
+    if (bytes > this.entries.settings.maxBytes) return;
     const { start, header } = value;
     // Readers check the inherited tags, which could be thousands.
     const [ownTags] = header.own;

@@ -31,11 +31,8 @@ interface Lease {
   readonly expired: Pick<Lease, 'start' | 'since'> | undefined;
 }
 
-interface Waiter {
-  readonly request: IncomingRequest;
-  readonly arrival: Instant;
-  readonly cancelTimer: () => void;
-}
+/** Answers a question that has waited, with the value if the load has given one. */
+type Waiter = (value: HeldValue | undefined) => void;
 
 /** Answers for the keys whose home is this replica. It runs no loader, and so never waits for another home. */
 export class Home {
@@ -114,17 +111,17 @@ export class Home {
       waiters.delete(waiter);
       request.end(encodePacket({ type: 'pending' }));
     });
-    const waiter = { request, arrival, cancelTimer };
+    const waiter: Waiter = value => {
+      cancelTimer();
+      request.end(answerWith(value, arrival));
+    };
     waiters.add(waiter);
   }
 }
 
 function answerWaiters({ waiters }: Lease, value: HeldValue | undefined): void {
-  for (const waiter of waiters) {
-    waiters.delete(waiter);
-    waiter.cancelTimer();
-    waiter.request.end(answerWith(value, waiter.arrival));
-  }
+  for (const answer of waiters) answer(value);
+  waiters.clear();
 }
 
 function answerWith(value: HeldValue | undefined, arrival: Instant): Uint8Array {

@@ -51,5 +51,4 @@ export type Question =
 export type Answer =
   | ValueAnswer
   | { readonly type: 'granted'; readonly lease: number }
-  | { readonly type: 'pending' }
-  | { readonly type: 'declined' };
+  | { readonly type: 'pending' | 'declined' };

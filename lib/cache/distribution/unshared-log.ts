@@ -1,4 +1,5 @@
-import type { KeyWarnings, NamedKey } from '../bus/key-warnings.js';
+import type { BusClient } from '../bus/bus-client.js';
+import type { NamedKey } from '../bus/key-warnings.js';
 
 /** Why a replica loads for itself despite `distribute`. A reason without advice passes by itself. */
 const ADVICE = {
@@ -12,7 +13,7 @@ const ADVICE = {
   'same-name':
     'two providers have this method, and their classes have one name (reason: same-name). Give each its own class name.',
   lazy: 'its class is no provider or controller at startup (reason: lazy). Import its module eagerly, or use wrap().',
-  // It concerns all keys, so `Replicas` warns of it.
+  // It concerns all keys, so `Distribution` warns of it.
   zone: undefined,
   home: undefined,
   'slow-load': undefined,
@@ -22,19 +23,12 @@ const ADVICE = {
 
 export type UnsharedReason = keyof typeof ADVICE;
 
-/** Counts the loads whose values stay local, by reason. */
-export class UnsharedLog {
-  /** @param totals shared by the node's caches. */
-  constructor(
-    private readonly totals: Record<string, number>,
-    private readonly warnings: KeyWarnings,
-  ) {}
-
-  record(reason: UnsharedReason, key: NamedKey, obstacle?: string): undefined {
-    this.totals[reason] = (this.totals[reason] ?? 0) + 1;
-    const advice = ADVICE[reason];
-    if (advice === undefined) return;
-    const cause = obstacle === undefined ? advice : `${advice} ${obstacle}`;
-    this.warnings.warn('GWYH_CACHE_NOT_DISTRIBUTED', key, `is loaded by each replica, because ${cause}`, { reason });
-  }
+/** Counts a load whose value stays local, and warns if that needs a remedy. */
+export function recordUnshared(client: BusClient, reason: UnsharedReason, key: NamedKey, obstacle?: string): undefined {
+  const { unshared } = client.bus.totals.cache;
+  unshared[reason] = (unshared[reason] ?? 0) + 1;
+  const advice = ADVICE[reason];
+  if (advice === undefined) return;
+  const cause = obstacle === undefined ? advice : `${advice} ${obstacle}`;
+  client.keyWarnings.warn('GWYH_CACHE_NOT_DISTRIBUTED', key, `is loaded by each replica, because ${cause}`, { reason });
 }

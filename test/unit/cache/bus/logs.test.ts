@@ -3,7 +3,7 @@ import { idOf, pathOf } from '../../../../lib/cache/base/invalidation.js';
 import { FlushLog } from '../../../../lib/cache/bus/flush-log.js';
 import { KeyWarnings } from '../../../../lib/cache/bus/key-warnings.js';
 import { UncachedLog } from '../../../../lib/cache/bus/uncached-log.js';
-import { UnsharedLog } from '../../../../lib/cache/distribution/unshared-log.js';
+import { recordUnshared } from '../../../../lib/cache/distribution/unshared-log.js';
 import { GwyhCache, GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { partsOf, startLab, times } from '../cache-lab.js';
 
@@ -147,9 +147,9 @@ describe('values that are not kept', () => {
   });
 
   it('for other replicas are counted, and explained if they need a remedy', () => {
-    const unshared = new UnsharedLog(totals, keyWarnings);
-    for (const reason of ['home', 'home', 'size']) unshared.record(reason, { id: '/k' });
-    unshared.record('class', { id: '/k' }, 'It has a Date.');
+    const client = { bus: { totals: { cache: { unshared: totals } } }, keyWarnings };
+    for (const reason of ['home', 'home', 'size']) recordUnshared(client, reason, { id: '/k' });
+    recordUnshared(client, 'class', { id: '/k' }, 'It has a Date.');
     expect(totals).toEqual({ home: 2, size: 1, class: 1 });
     expect(warnings).toEqual([
       expect.stringMatching(/NOT_DISTRIBUTED .*reason: size.*false"\.$/),

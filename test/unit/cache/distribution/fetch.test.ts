@@ -15,7 +15,7 @@ describe('a miss', () => {
     [reader, loader] = fleet.caches;
     home = cluster.instances[2];
     const { distribution, client } = partsOf(reader);
-    key = KEYS.find(each => distribution.replicas.findHome(`/${each}`) === home.node.id);
+    key = KEYS.find(each => distribution.findHome(`/${each}`) === home.node.id);
     request = vi.spyOn(cluster.nodes[0], 'request');
     ({ unshared } = client.bus.totals.cache);
   }

@@ -11,7 +11,7 @@ beforeEach(async () => {
   ({ cluster, clock, node, suspend } = await startLab(4));
   [, a, b, c] = cluster.nodes;
   cache = new GwyhCache(node, { distribute: true, maxBytes: 1_000 });
-  name = partsOf(cache).distribution.replicas.requestName;
+  name = partsOf(cache).distribution.requestName;
   await clock.run(100);
 });
 
@@ -148,7 +148,7 @@ describe('a reader', () => {
     request = vi.spyOn(a, 'request');
   });
   const askHome = (leftMs = 5_000, home = node) => homes.ask(home.id, QUESTION, clock.now() + leftMs);
-  const askInRace = () => homes.askInRace(node.id, QUESTION);
+  const askInRace = () => homes.ask(node.id, { ...QUESTION, isRacing: true });
 
   it('avoids a home for 5 s if that had its full 100 ms to answer', async () => {
     cluster.instances[0].stall();
@@ -186,12 +186,16 @@ describe('replicas', () => {
   it('count as apart after a minute in which each miss has found them only in other zones', async () => {
     const join = async zone => (await cluster.add([{ zone }], each => new GwyhCache(each, { distribute: true })))[0];
     const [far] = await cluster.add([{ zone: 'us' }]);
-    const { replicas } = partsOf(new GwyhCache(far, { distribute: true })).distribution;
+    const lone = new GwyhCache(far, { distribute: true });
+    const { unshared } = partsOf(lone).client.bus.totals.cache;
+    /** Whether the miss counts as one without a replica in its zone. */
     function missAfter(ms) {
       clock.advance(ms);
-      replicas.findHome('/k');
-      return replicas.areInOtherZones;
+      const before = unshared.zone;
+      void lone.wrap(`k:${loads++}`, () => 1);
+      return unshared.zone !== before;
     }
+    let loads = 0;
     expect([0, 59_999, 1].map(missAfter)).toEqual([false, false, true]);
     const near = await join('us');
     expect(missAfter(0)).toBe(false);
@@ -203,8 +207,9 @@ describe('replicas', () => {
 
   it('share only with the same namespace and the same choice of zones', () => {
     const caches = [{}, { namespace: 'a' }, { distributeAcrossZones: true }].map(each => new GwyhCache(a, each));
-    const all = caches.map(each => partsOf(each).distribute().replicas);
+    const log = vi.spyOn(cluster.instances[1].logger, 'log');
+    const all = caches.map(each => partsOf(each).distribute());
     expect(all.map(({ requestName }) => requestName === name)).toEqual([true, false, false]);
-    expect(all[2].describe()).toMatch(/"shop" in all zones\.$/);
+    expect(log.mock.lastCall[0]).toMatch(/"shop" in all zones\.$/);
   });
 });
