@@ -7,19 +7,15 @@ import { childrenOf, isConstant } from './classes.js';
 const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
 const BUILT_INS = new Set(['Object', 'Array', 'Date', 'Map', 'Set', 'RegExp', 'ArrayBuffer']);
 
-interface Part {
-  readonly path: readonly PropertyKey[];
-  readonly original: unknown;
-  /** Undefined if the trial has failed as a whole. */
-  readonly arrived: unknown;
-}
-
-/** Says which part of a value has not arrived the same in a trial, and gives the remedy. Shows no data. */
+/**
+ * Says which part of a value has not arrived the same, and gives the remedy. Shows no data.
+ * @param arrivedValue undefined if there was no trial, or it has failed as a whole.
+ */
 export function describeObstacle(value: unknown, arrivedValue: unknown, classes: ClassList): string {
   const seen = new Set<unknown>();
   let firstMendable: string | undefined;
   // The loop also visits what it appends.
-  const parts: Part[] = [{ path: [], original: value, arrived: arrivedValue }];
+  const parts = [{ path: [] as PropertyKey[], original: value, arrived: arrivedValue }];
   for (const { path, original, arrived } of parts) {
     const problem = seen.has(original) ? undefined : findProblem(original, arrived, classes);
     // Listing a class is no remedy if another part can never travel, as in a Mongoose document.
@@ -36,7 +32,7 @@ export function describeObstacle(value: unknown, arrivedValue: unknown, classes:
   return firstMendable ?? `If it has a "revive" function, that throws or changes the data. ${LAST_RESORT}`;
 }
 
-function subjectOf(path: Part['path']): string {
+function subjectOf(path: readonly PropertyKey[]): string {
   return path.length === 0 ? 'The value' : `Its part ${quotePath(path)}`;
 }
 

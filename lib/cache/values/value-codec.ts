@@ -2,9 +2,8 @@ import { serialize } from 'node:v8';
 import type { Class, ValueFunction } from '../base/cache-options.js';
 import { ClassList } from './class-list.js';
 import { classify } from './classify.js';
-import { deserialize } from './deserialize.js';
 import { fingerprintOf } from './fingerprint.js';
-import { flatten, type FlatValue, rebuild } from './flat-value.js';
+import { flatten, rebuild } from './flat-value.js';
 import { describeObstacle } from './obstacle.js';
 
 export interface EncodedValue {
@@ -60,7 +59,7 @@ export class ValueCodec {
   /** Undefined unless the result equals the original. The reader may run other code than the replica that loaded it. */
   decode({ body, fingerprint }: EncodedValue, revive: ValueFunction | undefined): unknown {
     try {
-      const sent = this.deserialize(body);
+      const sent = rebuild(body, this.classes);
       if (fingerprint === undefined && revive === undefined) return sent;
       const expected = fingerprint ?? fingerprintOf(sent, this.classes);
       const value = applyRevive(sent, revive);
@@ -76,7 +75,7 @@ export class ValueCodec {
     try {
       const body = serialize(flatten(value, classes));
       if (body.length > this.maxBytes) return TOO_LARGE;
-      arrived = applyRevive(this.deserialize(body), revive);
+      arrived = applyRevive(rebuild(body, classes), revive);
       const fingerprint = fingerprintOf(value, classes);
       if (fingerprintOf(arrived, classes) === fingerprint) return { body, fingerprint };
     } catch {
@@ -87,10 +86,6 @@ export class ValueCodec {
 
   private refuse(value: unknown, arrived: unknown): Refusal {
     return { reason: 'class', obstacle: describeObstacle(value, arrived, this.classes) };
-  }
-
-  private deserialize(body: Uint8Array): unknown {
-    return rebuild(deserialize(body) as FlatValue, this.classes);
   }
 }
 
