@@ -50,19 +50,12 @@ export class FlushLog {
     // The cache of a closed node serves nothing, so it loses nothing.
     if (entries === 0 || this.node.isClosed) return;
     this.count(reason, entries, settings);
-    cacheInternalsOf(this.node).diagnostics.publish({
-      subject: 'flush',
-      cache: CACHE_TYPES[this.topic],
-      reason,
-      entries,
-    });
-    const throttle = this.throttles.getOrInsertComputed(
-      settings,
-      () => new LogThrottle(this.node.clock, LOG_INTERVAL_MS),
-    );
-    if (!throttle.admit(reason)) return;
+    const cache = CACHE_TYPES[this.topic];
+    cacheInternalsOf(this.node).diagnostics.publish({ subject: 'flush', cache, reason, entries });
+    const createThrottle = (): LogThrottle => new LogThrottle(this.node.clock, LOG_INTERVAL_MS);
+    if (!this.throttles.getOrInsertComputed(settings, createThrottle).admit(reason)) return;
     const dropped = `${entries} cache ${entries === 1 ? 'entry' : 'entries'}`;
-    const message = `${CACHE_TYPES[this.topic]} flushed ${dropped} (reason: ${reason}, count: ${this.counts[reason]}). ${CAUSES[reason]}`;
+    const message = `${cache} flushed ${dropped} (reason: ${reason}, count: ${this.counts[reason]}). ${CAUSES[reason]}`;
     // A join is part of every deploy.
     if (reason === 'join') logOf(this.node).log(message);
     else settings.logger.warn('GWYH_CACHE_FLUSHED', message);

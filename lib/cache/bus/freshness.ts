@@ -59,21 +59,17 @@ export class Freshness implements GapListener {
     return this.gapsAfter(since).some(({ first }) => first.sequence < readSequence);
   }
 
-  /** Whether the value is hidden by a gap that has outlasted its wait. */
-  hidesForLong(since: Moment): boolean {
-    if (!this.hides(since)) return false;
-    return since.sequence < this.expiredBefore || this.gapsAfter(since).some(({ ageMs }) => ageMs >= MAX_WAIT_MS);
-  }
-
   /**
    * Waits briefly for the gaps that hide a value, which is cheaper than a load. Resolves with the sequence number of
    * this call. Returns undefined if the value is not hidden, or will probably stay so.
    */
   waitFor(since: Moment | undefined): Promise<number> | undefined {
-    if (since === undefined || !this.hides(since) || this.hidesForLong(since)) return undefined;
+    if (since === undefined || !this.hides(since) || since.sequence < this.expiredBefore) return undefined;
+    const hiding = this.gapsAfter(since);
+    if (hiding.some(({ ageMs }) => ageMs >= MAX_WAIT_MS)) return undefined;
     for (const { ageMs } of this.gaps.values()) if (ageMs >= MAX_WAIT_MS && ageMs < SLOW_GAP_MS) return undefined;
     const readSequence = nextSequence();
-    const ended = Promise.all(this.gapsAfter(since).map(gap => gap.wait()));
+    const ended = Promise.all(hiding.map(gap => gap.wait()));
     // A test may await a read without running its virtual network.
     const waited = cacheInternalsOf(this.node).unlessPaused(ended);
     return waited.then(() => readSequence);

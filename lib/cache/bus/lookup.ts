@@ -42,7 +42,7 @@ export function lookUp(caches: readonly Subscriber[], wanted: CacheName, now: nu
   for (const { topic, invalidation } of targetsOf(wanted)) {
     for (const cache of caches.filter(each => each.topic === topic)) {
       if (wanted.kind === 'tag') {
-        count += cache.countWithTag(invalidation.id);
+        count += cache.countWithTag?.(invalidation.id) ?? 0;
         continue;
       }
       const facts = cache.inspect(invalidation.id);

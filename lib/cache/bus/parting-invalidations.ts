@@ -3,7 +3,6 @@ import { cacheInternalsOf } from '../../runtime/internal.js';
 import type { Target } from '../base/cache-name.js';
 import type { MemberId } from '../base/invalidation.js';
 import { createMemberTable } from '../base/member-table.js';
-import type { Departures } from './departures.js';
 
 /** A process ends within this time of its leave, and so does its last query, ms. */
 const EXIT_MS = 1_000;
@@ -20,7 +19,7 @@ export class PartingInvalidations {
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly departures: Departures,
+    private readonly hasLeft: (id: MemberId) => boolean,
     private readonly apply: (target: Target, from: MemberId) => void,
   ) {
     cacheInternalsOf(node).onLeave(id => this.repeatAfterExit(id));
@@ -32,7 +31,7 @@ export class PartingInvalidations {
     this.byMember.set(from, targets);
     if (targets.length < MAX_PER_MEMBER) targets.push(target);
     // Gossip can bring the leave first.
-    if (targets.length === 1 && this.departures.hasLeft(from)) this.repeatAfterExit(from);
+    if (targets.length === 1 && this.hasLeft(from)) this.repeatAfterExit(from);
   }
 
   private repeatAfterExit(id: MemberId): void {

@@ -29,7 +29,8 @@ export interface Subscriber {
   stats(): GwyhCacheStats;
   /** Includes a hidden entry. Counts as no read, and does not make the entry recently used. */
   inspect(id: string): EntryFacts | undefined;
-  countWithTag(tag: string): number;
+  /** Tools ask only a GwyhCache, since the Keyv store's tags have no names. */
+  countWithTag?(tag: string): number;
   /** The ids of the keys or tags that it holds. */
   ids(kind: 'key' | 'tag'): Iterable<string>;
 }

@@ -20,7 +20,7 @@ const MAX_DRIFT = 0.001;
 
 export interface PeerLink {
   /** Sends a page, or with no bytes asks the replica to catch up. */
-  push(member: MemberId, payload: Uint8Array): Promise<unknown>;
+  request(name: 'push', member: MemberId, payload: Uint8Array): Promise<unknown>;
   /** Whether the member is still worth another attempt. */
   isAlive(member: MemberId): boolean;
 }
@@ -95,23 +95,23 @@ export class Peer {
     this.pagesInFlight++;
     const delivery = this.push(page.encode());
     const isPrompt = (await endsWithin(this.node, SILENCE_MS, delivery)) && (await delivery);
-    if (!isPrompt) {
-      this.isSilent = true;
-      for (const { arrival } of this.queue.values()) arrival.resolve();
-    }
+    if (!isPrompt) this.fallSilent();
     for (const { resolve } of arrivals) resolve();
     if (!(await delivery)) this.giveUp(page.rows);
     this.pagesInFlight--;
     this.sendQueued();
   }
 
-  private giveUp(undelivered: readonly Row[]): void {
+  /** No call waits any longer for the queued rows. */
+  private fallSilent(): void {
     this.isSilent = true;
+    for (const { arrival } of this.queue.values()) arrival.resolve();
+  }
+
+  private giveUp(undelivered: readonly Row[]): void {
+    this.fallSilent();
     for (const { since } of undelivered) this.fallBehind(since.at);
-    for (const { row, arrival } of this.queue.values()) {
-      this.fallBehind(row.since.at);
-      arrival.resolve();
-    }
+    for (const { row } of this.queue.values()) this.fallBehind(row.since.at);
     this.queue.clear();
   }
 
@@ -130,7 +130,7 @@ export class Peer {
     const { clock } = this.node;
     const sentAt = clock.now();
     try {
-      await this.link.push(this.id, payload);
+      await this.link.request('push', this.id, payload);
       if (clock.now() - sentAt < SILENCE_MS && this.queue.size === 0) this.isSilent = false;
       return true;
     } catch {

@@ -17,6 +17,9 @@ const MAX_FAN_OUT_BYTES = 65_536;
 
 export type RequestName = 'push' | 'fetch' | 'sync';
 
+/** A `stranger` has no store of this service. */
+export type StreamEnd = 'complete' | 'stranger' | 'failed';
+
 /** What the replication needs of the store. */
 export interface Rows {
   readonly table: RowTable;
@@ -93,12 +96,12 @@ export class ReplicaSet implements PeerLink {
     return isLarge ? { ...row, value: undefined } : row;
   }
 
-  /** Asks the row's holder for its value, and for state the other replicas too, while `isMissing()`. */
-  fetch({ id, kind, holder }: Row, isMissing: () => boolean): Promise<void> {
+  /** Asks the row's holder for its value, and for state the other replicas too, until it has come. */
+  fetch({ id, kind, holder }: Row): Promise<void> {
     const ask = async (): Promise<void> => {
       const others = kind === 'state' ? this.peers.keys() : [];
       for (const member of new Set([holder!, ...others])) {
-        if (!isMissing()) return;
+        if (!this.rows.table.lacksValue(id)) return;
         if (this.peers.get(member)?.isSilent) continue;
         const reply = this.request('fetch', member, Buffer.from(JSON.stringify(id))).then(
           payload => this.receive(payload, member),
@@ -124,10 +127,6 @@ export class ReplicaSet implements PeerLink {
     for (const row of decodePage(page, from, now, toOwnClock)) this.rows.receive(row);
   }
 
-  push(member: MemberId, payload: Uint8Array): Promise<unknown> {
-    return this.request('push', member, payload);
-  }
-
   isAlive(member: MemberId): boolean {
     return this.node.isRunning && this.node.members().some(({ id }) => id === member);
   }
@@ -138,12 +137,7 @@ export class ReplicaSet implements PeerLink {
     cacheInternalsOf(this.node).serveReserved(this.nameOf(name), handler, options);
   }
 
-  /** Resolves with `stranger` if the member has no store of this service. */
-  stream(
-    member: MemberId,
-    payload: Uint8Array,
-    next: (reply: Uint8Array) => void,
-  ): Promise<'complete' | 'stranger' | 'failed'> {
+  stream(member: MemberId, payload: Uint8Array, next: (reply: Uint8Array) => void): Promise<StreamEnd> {
     return new Promise(resolve => {
       const error = (cause: Error): void => resolve(cause instanceof GwyhNoHandlerError ? 'stranger' : 'failed');
       const observer = { next, error, complete: () => resolve('complete') };
@@ -151,7 +145,7 @@ export class ReplicaSet implements PeerLink {
     });
   }
 
-  private async request(name: RequestName, member: MemberId, payload: Uint8Array): Promise<Uint8Array> {
+  async request(name: RequestName, member: MemberId, payload: Uint8Array): Promise<Uint8Array> {
     return (await this.node.request(this.nameOf(name), payload, optionsFor(member))).payload;
   }
 

@@ -6,7 +6,7 @@ import { awaitFirstCopy } from './first-copy.js';
 import { pause, RETRY_MS, SILENCE_MS } from './peer.js';
 import { REQUEST_TIMEOUT_MS, ReplicaSet, type Rows } from './replica-set.js';
 import { MAX_MEMORY_MS } from './row-table.js';
-import { compareVersions, isLive, type Row } from './row.js';
+import { compareVersions, type Row } from './row.js';
 import { type Exchange, Sync, type SyncScope } from './sync.js';
 
 const TICK_MS = 250;
@@ -77,7 +77,7 @@ export class Replication {
 
   /** Gets a value that only other replicas have. */
   fetch(row: Row): Promise<unknown> | undefined {
-    return this.wait(this.replicas.fetch(row, () => this.lacksValue(row.id)));
+    return this.wait(this.replicas.fetch(row));
   }
 
   /** Fetches the value of a row soon, unless it is on its way. Its holder may be the only one. */
@@ -137,11 +137,6 @@ export class Replication {
     this.catchingUp = held;
   }
 
-  private lacksValue(id: string): boolean {
-    const row = this.rows.table.peek(id);
-    return row !== undefined && row.value === undefined && isLive(row);
-  }
-
   private async repair(): Promise<void> {
     this.isRepairing = true;
     while (this.lacking.size > 0 && this.node.isRunning) {
@@ -156,16 +151,17 @@ export class Replication {
   }
 
   private async repairValue(id: string): Promise<void> {
-    const row = this.rows.table.peek(id);
-    if (this.lacksValue(id)) await this.replicas.fetch(row!, () => this.lacksValue(id));
-    // Other replicas that lack the value answer with the same version.
-    const isReplaced = (): boolean => compareVersions(this.rows.table.peek(id)!, row!) !== 0;
-    if (this.lacksValue(id) && (isReplaced() || this.replicas.hasSilent)) return;
+    const { table } = this.rows;
+    const row = table.peek(id)!;
+    if (table.lacksValue(id)) await this.replicas.fetch(row);
+    if (table.lacksValue(id)) {
+      // Other replicas that lack the value answer with the same version.
+      if (compareVersions(table.peek(id)!, row) !== 0 || this.replicas.hasSilent) return;
+      const fallback = this.replicas.fallbackFor(row);
+      table.forget(row);
+      if (fallback !== undefined) table.merge(fallback);
+    }
     this.lacking.delete(id);
-    if (!this.lacksValue(id)) return;
-    const fallback = this.replicas.fallbackFor(row!);
-    this.rows.table.forget(row!);
-    if (fallback !== undefined) this.rows.table.merge(fallback);
   }
 
   /** A test may await a call without running its virtual network. */

@@ -8,8 +8,8 @@ const ROW_BYTES = 900;
 const MIN_MEMORY_MS = 60_000;
 export const MAX_MEMORY_MS = 3_600_000;
 
-/** On the wall clock. */
-type HeldRow = Row & { readonly releaseAt: number };
+/** `releaseAt` is on the wall clock. */
+type HeldRow = Row & { readonly releaseAt: number; readonly bytes: number };
 
 export interface TableHost {
   readonly node: { readonly isClosed: boolean; readonly clock: { now(): number } };
@@ -22,10 +22,6 @@ export interface TableHost {
 
 /** One priority of rows. It evicts nothing by itself. */
 class Shelf extends ExpiringTable<HeldRow> {
-  /** The rows that are no tombstones. */
-  values = 0;
-  heldBytes = 0;
-
   constructor(
     private readonly host: TableHost,
     private readonly onExpired: (row: Row) => void,
@@ -50,20 +46,9 @@ class Shelf extends ExpiringTable<HeldRow> {
     }
   }
 
-  count(row: Row, sign: 1 | -1): void {
-    if (row.kind !== 'deleted') this.values += sign;
-    this.heldBytes += sign * sizeOf(row);
-    if (sign < 0) this.host.onReleased(row);
-  }
-
-  protected override index(id: string, row: HeldRow): void {
-    super.index(id, row);
-    this.count(row, 1);
-  }
-
   protected override unindex(id: string, row: HeldRow): void {
     super.unindex(id, row);
-    this.count(row, -1);
+    this.host.onReleased(row);
   }
 }
 
@@ -97,11 +82,11 @@ export class RowTable {
   }
 
   get size(): number {
-    return this.state.values + this.expendable.values;
+    return this.state.size + this.expendable.size;
   }
 
   get bytes(): number {
-    return this.state.heldBytes + this.expendable.heldBytes + this.tombstones.heldBytes;
+    return this.state.bytes + this.expendable.bytes + this.tombstones.bytes;
   }
 
   /** Also marks the row as recently used. */
@@ -111,6 +96,12 @@ export class RowTable {
 
   peek(id: string): HeldRow | undefined {
     return this.state.peek(id) ?? this.expendable.peek(id) ?? this.tombstones.peek(id);
+  }
+
+  /** Whether the key has a value that only other replicas hold. */
+  lacksValue(id: string): boolean {
+    const row = this.peek(id);
+    return row !== undefined && row.value === undefined && isLive(row);
   }
 
   hasTag(tag: string): boolean {
@@ -141,10 +132,7 @@ export class RowTable {
   /** Drops a loaded value from this replica only. Its version stays. */
   unload(row: Row): void {
     this.host.counters.invalidated++;
-    this.expendable.count(row, -1);
-    row.kind = 'deleted';
-    row.value = undefined;
-    this.expendable.count(row, 1);
+    this.put(asTombstone(row));
   }
 
   forget({ id, stamp }: Pick<Row, 'id' | 'stamp'>): void {
@@ -158,8 +146,8 @@ export class RowTable {
     for (const shelf of this.shelves) yield* shelf.list();
   }
 
-  loadedRows(): Row[] {
-    return [...this.expendable.list()].filter(({ kind }) => kind === 'loaded');
+  loadedBefore(sequence: number): Row[] {
+    return [...this.expendable.list()].filter(({ since }) => since.sequence < sequence);
   }
 
   liveRows(tag: string): Row[] {
@@ -167,19 +155,17 @@ export class RowTable {
     return shelves.flatMap(shelf => shelf.select({ kind: 'tag', id: tag }).map(id => shelf.peek(id)!)).filter(isLive);
   }
 
-  *ids(kind: 'key' | 'tag'): Generator<string> {
+  *liveIds(): Generator<string> {
     for (const shelf of [this.state, this.expendable])
-      for (const id of shelf.ids(kind)) if (kind === 'tag' || isLive(shelf.peek(id)!)) yield id;
+      for (const id of shelf.ids('key')) if (isLive(shelf.peek(id)!)) yield id;
   }
 
   private put(row: Row): void {
     const now = Date.now();
     const shelf = row.kind === 'state' ? this.state : row.kind === 'loaded' ? this.expendable : this.tombstones;
     for (const other of this.shelves) if (other !== shelf) other.delete(row.id);
-    shelf.set(row.id, {
-      ...row,
-      releaseAt: releaseTime(now, row.kind === 'deleted' ? now + MIN_MEMORY_MS : row.expiresAt),
-    });
+    const releaseAt = releaseTime(now, row.kind === 'deleted' ? now + MIN_MEMORY_MS : row.expiresAt);
+    shelf.set(row.id, { ...row, releaseAt, bytes: sizeOf(row) });
   }
 
   /** A tombstone stays for as long as a replica could bring an older value back. */
@@ -218,8 +204,7 @@ export class RowTable {
   private nextToShrink(): Shelf {
     const { state, expendable, tombstones } = this;
     // A tombstone takes memory, but is no entry.
-    if (this.bytes <= this.maxBytes) return expendable.values > 0 ? expendable : state;
-    if (tombstones.heldBytes > expendable.heldBytes) return tombstones;
+    if (this.bytes > this.maxBytes && tombstones.bytes > expendable.bytes) return tombstones;
     return expendable.size > 0 ? expendable : state;
   }
 }

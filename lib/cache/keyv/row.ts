@@ -38,9 +38,9 @@ export interface Row extends Version {
   readonly key?: string | undefined;
   /** The tag of its namespace. */
   readonly tags: readonly [string];
-  kind: RowKind;
+  readonly kind: RowKind;
   /** Undefined if only other replicas have the value, or if there is none. */
-  value?: StoredValue | undefined;
+  readonly value?: StoredValue | undefined;
   /** The replica to ask for a missing value. */
   readonly holder?: MemberId | undefined;
   /** The state that the key had, until the missing value has come. Its writer may die before it has sent it. */

@@ -149,12 +149,8 @@ export class SharedRows implements Subscriber, Rows {
     return row?.value && { since: row.since, expiresInMs: row.expiresAt - Date.now(), tags: [], keysRead: [] };
   }
 
-  countWithTag(tag: string): number {
-    return this.table.liveRows(tag).length;
-  }
-
   ids(kind: 'key' | 'tag'): Iterable<string> {
-    return this.table.ids(kind);
+    return kind === 'key' ? this.table.liveIds() : [];
   }
 
   keysWithTag(tag: string): string[] {
@@ -220,7 +216,7 @@ export class SharedRows implements Subscriber, Rows {
 
   private dropLoaded(before = Infinity): number {
     this.changes.recordFlush();
-    const rows = this.table.loadedRows().filter(({ since }) => since.sequence < before);
+    const rows = this.table.loadedBefore(before);
     for (const row of rows) this.table.unload(row);
     return rows.length;
   }

@@ -9,7 +9,7 @@ import type { UnstoredReason } from '../bus/uncached-log.js';
 import type { Fill, Miss } from './misses.js';
 import { maxRowBytes } from './pages.js';
 import { sizeOf } from './row-table.js';
-import type { Row, RowKind, StoredValue, Version } from './row.js';
+import { compareVersions, type Row, type RowKind, type StoredValue, type Version } from './row.js';
 import { SharedRows } from './shared-rows.js';
 import { digestOfValue, type Encoding } from './stored-values.js';
 
@@ -172,7 +172,8 @@ export class StoreEntries {
       await input;
       const later = shared.table.peek(id);
       // Another service's deletion keeps the row's writer, and adds half a turn.
-      const isOwnChange = later !== row && later?.writer === this.node.id && Number.isInteger(later.turn);
+      const isOwn = later?.writer === this.node.id && Number.isInteger(later.turn);
+      const isOwnChange = isOwn && (row === undefined || compareVersions(later, row) !== 0);
       if (!isOwnChange) row = shared.find(id);
     }
     if (row !== undefined && row.value === undefined) {

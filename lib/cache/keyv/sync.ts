@@ -3,7 +3,7 @@ import type { MemberId } from '../base/invalidation.js';
 import { decodePacket, encodePacket } from '../base/packet.js';
 import { PageWriter } from './pages.js';
 import { endsWithin, pause, type Peer, RETRY_MS, SILENCE_MS } from './peer.js';
-import { REQUEST_TIMEOUT_MS, type ReplicaSet, type Rows } from './replica-set.js';
+import { REQUEST_TIMEOUT_MS, type ReplicaSet, type Rows, type StreamEnd } from './replica-set.js';
 import type { Row } from './row.js';
 
 /** The event loop gets a turn after this many rows or bytes of a listing. */
@@ -94,7 +94,7 @@ export class Sync {
     return false;
   }
 
-  private askOnce(member: MemberId, scope: SyncScope, exchange: Exchange): ReturnType<ReplicaSet['stream']> {
+  private askOnce(member: MemberId, scope: SyncScope, exchange: Exchange): Promise<StreamEnd> {
     let isGreeted = false;
     const question: Question = { ...scope, hasCopy: this.hasCopy };
     return this.replicas.stream(member, encodePacket(question), reply => {

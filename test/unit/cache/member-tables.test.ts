@@ -1,6 +1,5 @@
 // Ten thousand whole nodes take too long, so these tests feed the tables themselves.
 import { beforeEach, expect, it, vi } from 'vitest';
-import { Departures } from '../../../lib/cache/bus/departures.js';
 import { Homes } from '../../../lib/cache/distribution/homes.js';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { partsOf, startLab } from './cache-lab.js';
@@ -36,9 +35,8 @@ it('the table of writers is bounded', () => {
 });
 
 it('the leaves of 10,000 members are remembered', () => {
-  const departures = new Departures(node);
   MEMBERS.forEach(leave);
-  expect(MEMBERS.filter(id => departures.hasLeft(id))).toHaveLength(10_000);
+  expect(MEMBERS.filter(id => cache.client.bus.departed.has(id))).toHaveLength(10_000);
 });
 
 it('10,000 silent homes are each asked once', async () => {

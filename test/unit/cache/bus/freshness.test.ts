@@ -35,9 +35,9 @@ describe('of two gaps', () => {
   it('an expired one is reported, and hides earlier values for good', () => {
     const [before, after] = loadAround(A);
     freshness.expired([A]);
-    expect([freshness.hides(before, 0), freshness.hidesForLong(before), freshness.hidesForLong(after)]).toEqual([
+    expect([freshness.hides(before, 0), freshness.waitFor(before), freshness.hides(after)]).toEqual([
       true,
-      true,
+      undefined,
       false,
     ]);
     expect([expired, freshness.report().state]).toEqual([[before.sequence + 1], 'current']);

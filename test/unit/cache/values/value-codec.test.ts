@@ -114,9 +114,7 @@ it.each([
 });
 
 it('a revive function that changes the data is named, although it restores the class', () => {
-  const { obstacle } = new ValueCodec([], 1_000).encode([new Other()], () => [
-    Object.assign(new Other(), { id: 2 }),
-  ]);
+  const { obstacle } = new ValueCodec([], 1_000).encode([new Other()], () => [Object.assign(new Other(), { id: 2 })]);
   expect(obstacle).toMatch(/^If it has a "revive" function/);
 });
 
