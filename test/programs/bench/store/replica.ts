@@ -3,18 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { GwyhNode } from '../../../../lib/runtime/index.js';
 import { pause, serveQuestions } from '../processes.js';
+import type { ReplicaStatus } from './result.js';
 
 export interface ReplicaSetup {
   readonly keys: number;
   readonly valueBytes: number;
   /** That of the first replica, for the second. */
   readonly port?: number;
-}
-
-export interface ReplicaStatus {
-  readonly longestTurnMs: number;
-  readonly readyMs: number;
-  readonly keysHeld: number;
 }
 
 const { keys, valueBytes, port } = JSON.parse(process.argv[2]!) as ReplicaSetup;

@@ -1,26 +1,25 @@
-import { spreadText } from '../../report/text.js';
 import type { Bench } from '../bench.js';
 import { countOption } from '../list-option.js';
 import { pause, Worker } from '../processes.js';
 import { textTable } from '../text-table.js';
 import { atMost, medianAtMost, type Verdict, verdictsText } from '../verdicts.js';
-import type { ReplicaSetup, ReplicaStatus } from './replica.js';
-import { measureTraffic, type Traffic, TRAFFIC } from './traffic.js';
+import type { ReplicaSetup } from './replica.js';
+import {
+  HEAP_MB,
+  type Join,
+  JOIN_COLUMNS,
+  JOIN_METHOD,
+  joinCells,
+  joinsOf,
+  KEY_COUNTS,
+  type ReplicaStatus,
+  STORE_BYTES,
+  type StoreResult,
+  trafficText,
+} from './result.js';
+import { measureTraffic } from './traffic.js';
 
 const REPLICA = new URL('./replica.js', import.meta.url);
-const HEAP_MB = 512;
-const STORE_BYTES = 100_000_000;
-const KEY_COUNTS = [1_000, 100_000];
-
-interface Join {
-  readonly keys: number;
-  readonly source: ReplicaStatus;
-  readonly joiner: ReplicaStatus;
-}
-
-interface StoreResult {
-  readonly runs: readonly { readonly traffic: Traffic; readonly joins: readonly Join[] }[];
-}
 
 export const store: Bench<StoreResult> = {
   summary: "the Keyv store's traffic among 24 replicas, and a replica that joins a store of 100 MB",
@@ -37,30 +36,13 @@ export const store: Bench<StoreResult> = {
     return { runs };
   },
 
-  table(result) {
-    const { replicas, reads, pageBytes } = TRAFFIC;
-    const traffic = (figure: (each: Traffic) => number): string =>
-      spreadText(result.runs.map(run => figure(run.traffic)));
-    const joinRows = KEY_COUNTS.map(keys => {
-      const spread = (figure: (each: Join) => number): string => spreadText(joinsOf(result, keys).map(figure));
-      return [
-        String(keys),
-        spread(({ joiner }) => joiner.readyMs),
-        spread(({ source }) => source.longestTurnMs),
-        spread(({ joiner }) => joiner.longestTurnMs),
-      ];
-    });
-    return [
-      `${replicas} simulated replicas take ${reads} reads of pages of ${pageBytes} bytes in turn. Redis's figure is calculated.\n`,
-      textTable(
-        ['Loads', 'MB sent', 'MB with Redis'],
-        [[traffic(each => each.loads), traffic(each => each.sentBytes / 1e6), traffic(each => each.redisBytes / 1e6)]],
-      ),
-      `A process joins one that holds ${STORE_BYTES / 1e6} MB of state. Each has a heap of ${HEAP_MB} MB.\n`,
-      textTable(['Keys', 'Copy, ms', "Source's longest turn, ms", "Joiner's longest turn, ms"], joinRows),
+  table: result =>
+    [
+      `${trafficText(result)}\n`,
+      `${JOIN_METHOD}\n`,
+      textTable(JOIN_COLUMNS, joinCells(result)),
       verdictsText(judge(result)),
-    ].join('\n');
-  },
+    ].join('\n'),
 
   isFailed: result => judge(result).some(({ isMet }) => !isMet),
 };
@@ -79,10 +61,6 @@ async function measureJoin(keys: number): Promise<Join> {
   const join = { keys, source: sourceStatus, joiner: await joiner.ask<ReplicaStatus>({}) };
   await joiner.end();
   return join;
-}
-
-function joinsOf({ runs }: StoreResult, keys: number): Join[] {
-  return runs.flatMap(({ joins }) => joins.filter(join => join.keys === keys));
 }
 
 function judge(result: StoreResult): Verdict[] {

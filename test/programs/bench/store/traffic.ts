@@ -3,16 +3,7 @@ import { createCache } from 'cache-manager';
 import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { GwyhNode } from '../../../../lib/runtime/index.js';
 import { VirtualNetwork } from '../../../../lib/testing/index.js';
-
-export const TRAFFIC = { replicas: 24, reads: 240, pages: 100, pageBytes: 100_000, pauseMs: 50 };
-
-export interface Traffic {
-  readonly loads: number;
-  /** All datagrams of all replicas, including their heartbeats. */
-  readonly sentBytes: number;
-  /** The values alone: with Redis, each hit and each load moves its page once. */
-  readonly redisBytes: number;
-}
+import { type Traffic, TRAFFIC } from './result.js';
 
 export async function measureTraffic(seed: number): Promise<Traffic> {
   const network = new VirtualNetwork({ seed, conditions: { latencyMs: 0.3 } });

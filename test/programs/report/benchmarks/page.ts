@@ -8,6 +8,7 @@ import { overload } from './overload.js';
 import { scale } from './scale.js';
 import type { Section } from './section.js';
 import { shop } from './shop.js';
+import { store } from './store.js';
 import { throttler } from './throttler.js';
 
 const SECTIONS: readonly Section<unknown>[] = [
@@ -18,6 +19,7 @@ const SECTIONS: readonly Section<unknown>[] = [
   scale,
   invalidation,
   hits,
+  store,
   throttler,
   requestFaults,
   overload,
