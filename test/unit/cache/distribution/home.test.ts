@@ -207,9 +207,10 @@ describe('replicas', () => {
 
   it('share only with the same namespace and the same choice of zones', () => {
     const caches = [{}, { namespace: 'a' }, { distributeAcrossZones: true }].map(each => new GwyhCache(a, each));
-    const log = vi.spyOn(cluster.instances[1].logger, 'log');
     const all = caches.map(each => partsOf(each).distribute());
     expect(all.map(({ requestName }) => requestName === name)).toEqual([true, false, false]);
+    const log = vi.spyOn(cluster.instances[2].logger, 'log');
+    partsOf(new GwyhCache(b, { distributeAcrossZones: true })).distribute();
     expect(log.mock.lastCall[0]).toMatch(/"shop" in all zones\.$/);
   });
 });
