@@ -1,5 +1,6 @@
 import keyvTestSuite from '@keyv/test-suite';
-import { Keyv } from 'keyv-5';
+import { Keyv } from 'keyv';
+import { Keyv as Keyv5 } from 'keyv-5';
 import * as vitest from 'vitest';
 import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { GwyhNode } from '../../../../lib/runtime/index.js';
@@ -18,5 +19,18 @@ const node = new GwyhNode({
 vitest.beforeAll(() => node.start());
 vitest.afterAll(() => Promise.all([node.close(), network.run(10_000)]));
 
-// The suite has no release for Keyv 6, whose deleteMany() has another result.
-keyvTestSuite(vitest, Keyv, () => new GwyhKeyvStore(node));
+vitest.describe('in Keyv 5', () => keyvTestSuite(vitest, Keyv5, () => new GwyhKeyvStore(node)));
+
+// The suite has no release for Keyv 6, whose deleteMany() gives a result for each key, with any store.
+const OUTDATED = '.deleteMany([keys]) with nonexistent keys resolves to false';
+
+vitest.describe('in Keyv 6', () => {
+  const it = (title, test) => title !== OUTDATED && vitest.it(title, test);
+  keyvTestSuite({ ...vitest, it }, Keyv, () => new GwyhKeyvStore(node));
+
+  vitest.it('.deleteMany([keys]) says of each key whether it existed', async ({ expect }) => {
+    const keyv = new Keyv({ store: new GwyhKeyvStore(node) });
+    await keyv.set('held', 1);
+    expect(await keyv.deleteMany(['held', 'missing'])).toEqual([true, false]);
+  });
+});
