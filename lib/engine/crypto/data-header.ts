@@ -25,22 +25,14 @@ export function readTag(datagram: Uint8Array): void {
   for (let i = 0; i < TAG_BYTES; i++) tag[i] = datagram[HEADER_BYTES + i]!;
 }
 
-export function writeTag(buffer: Uint8Array): void {
-  for (let i = 0; i < TAG_BYTES; i++) buffer[HEADER_BYTES + i] = tag[i]!;
-}
-
 const mask = new Uint8Array(HEADER_BYTES);
 /** Reads without allocating. V8 may box a large integer that a function returns. */
 const maskWords = new DataView(mask.buffer);
 
-function computeMask(datagram: Uint8Array, key: Uint8Array): void {
-  readTag(datagram);
-  sodium.crypto_shorthash(mask, tag, key);
-}
-
-/** Writes index and counter before a tag that is already in place. */
+/** Writes all that precedes the ciphertext: the index, the counter, and the present `tag`. */
 export function writeMaskedHeader(buffer: Uint8Array, key: Uint8Array, index: number, counter: number): void {
-  computeMask(buffer, key);
+  buffer.set(tag, HEADER_BYTES);
+  sodium.crypto_shorthash(mask, tag, key);
   writeUint32(buffer, 0, index ^ maskWords.getInt32(0, true));
   writeUint32(buffer, 4, counter ^ maskWords.getInt32(4, true));
 }
@@ -50,7 +42,8 @@ export const unmasked = { index: 0, counter: 0 };
 
 /** Reads index and counter into `unmasked`. The datagram has at least 24 bytes; it is not changed. */
 export function readMaskedHeader(datagram: Uint8Array, key: Uint8Array): void {
-  computeMask(datagram, key);
+  readTag(datagram);
+  sodium.crypto_shorthash(mask, tag, key);
   for (let i = 0; i < HEADER_BYTES; i++) mask[i]! ^= datagram[i]!;
   unmasked.index = maskWords.getUint32(0, true);
   unmasked.counter = maskWords.getUint32(4, true);

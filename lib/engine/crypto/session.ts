@@ -2,7 +2,7 @@ import { writeUint32 } from '../base/byte-order.js';
 import { DATA_OVERHEAD } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import sodium from '../base/sodium.cjs';
-import { readTag, tag, writeMaskedHeader, writeTag } from './data-header.js';
+import { readTag, tag, writeMaskedHeader } from './data-header.js';
 import { earlyBlock, TRAFFIC_BLOCK_BYTES, TRAFFIC_IV_BYTES, TRAFFIC_KEY_BYTES } from './key-schedule.js';
 import type { PreSharedKey } from './keyring.js';
 import { ReplayWindow } from './replay-window.js';
@@ -131,7 +131,6 @@ export class Session {
     writeUint32(this.sendNonce, TRAFFIC_IV_BYTES, counter);
     const body = buffer.subarray(DATA_OVERHEAD, end);
     sodium.crypto_secretbox_detached(body, tag, body, this.sendNonce, this.sendKey);
-    writeTag(buffer);
     writeMaskedHeader(buffer, this.headerKey, this.remoteIndex, counter);
     return end;
   }

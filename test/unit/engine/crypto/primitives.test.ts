@@ -1,6 +1,6 @@
 import sodium from 'sodium-native';
 import { describe, expect, it } from 'vitest';
-import { writeMaskedHeader } from '../../../../lib/engine/crypto/data-header.js';
+import { readTag, writeMaskedHeader } from '../../../../lib/engine/crypto/data-header.js';
 import { openInnerBox, sealInnerBox } from '../../../../lib/engine/crypto/handshake/envelope.js';
 import { hash } from '../../../../lib/engine/crypto/key-schedule.js';
 import { generateKeyPair, sharedSecret } from '../../../../lib/engine/crypto/handshake/x25519.js';
@@ -132,6 +132,7 @@ describe('SipHash-2-4', () => {
   it('masks the data header with the 16-byte vector of the reference implementation', () => {
     const datagram = new Uint8Array(24);
     datagram.set(key, 8);
+    readTag(datagram);
     writeMaskedHeader(datagram, key, 0, 0);
     expect(hexOf(datagram.subarray(0, 8))).toBe('db9bc2577fcc2a3f');
   });

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DATA_OVERHEAD } from '../../../../lib/engine/base/limits.js';
-import { readMaskedHeader, unmasked, writeMaskedHeader } from '../../../../lib/engine/crypto/data-header.js';
+import { readMaskedHeader, readTag, unmasked, writeMaskedHeader } from '../../../../lib/engine/crypto/data-header.js';
 import { SessionTable } from '../../../../lib/engine/crypto/session-table.js';
 import { Session } from '../../../../lib/engine/crypto/session.js';
 import * as limits from '../../../../lib/engine/crypto/session-limits.js';
@@ -202,6 +202,7 @@ describe('the data header', () => {
       fc.property(uint32, uint32, fc.uint8Array({ minLength: 16, maxLength: 16 }), (index, counter, tag) => {
         const datagram = new Uint8Array(24);
         datagram.set(tag, 8);
+        readTag(datagram);
         writeMaskedHeader(datagram, key, index, counter);
         readMaskedHeader(datagram, key);
         expect([unmasked.index, unmasked.counter]).toEqual([index, counter]);
