@@ -136,7 +136,7 @@ export class Liveness {
 
   private isAnswering(id: NodeId, since: number): boolean {
     const endpoint = this.endpointOf(id);
-    return endpoint !== undefined && this.handshakes.isAnsweredSince(endpoint, since, id);
+    return endpoint !== undefined && this.handshakes.initiator.isAnsweredSince(endpoint, since, id);
   }
 
   private judged(id: NodeId, verdict: Verdict, now: number): void {

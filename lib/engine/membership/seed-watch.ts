@@ -41,7 +41,7 @@ export class SeedWatch {
     private readonly peers: PeerTable,
     private readonly table: MemberTable,
     private readonly seeds: Seeds,
-    private readonly handshakes: Pick<Handshakes, 'hail'>,
+    private readonly handshakes: Pick<Handshakes, 'initiator'>,
     private readonly readiness: { readonly wasEverReady: boolean },
   ) {}
 
@@ -59,7 +59,7 @@ export class SeedWatch {
       .candidates(now)
       .flatMap(seed => this.overdueNeighbourAt(seed) ?? this.vacancyAt(seed, now) ?? []);
     if (missing.length === 0) return;
-    for (const { endpoint, occupant } of missing) this.handshakes.hail(now, endpoint, occupant);
+    for (const { endpoint, occupant } of missing) this.handshakes.initiator.hail(now, endpoint, occupant);
     this.nextAt = now + WATCH_MS;
     this.check(now);
   }

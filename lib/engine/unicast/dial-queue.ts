@@ -14,14 +14,14 @@ export class DialQueue {
 
   constructor(
     private readonly members: MemberTable,
-    private readonly handshakes: Pick<Handshakes, 'dials' | 'cancel'>,
+    private readonly handshakes: Pick<Handshakes, 'initiator'>,
     private readonly start: (id: NodeId, now: number) => DialResult | undefined,
   ) {
     members.watch({
       removed: ({ id, endpoint }) => {
         this.waiting.delete(id);
         // A dial to a crashed member would keep its place for 15 s.
-        if (this.hasWaiting) handshakes.cancel(endpoint, id);
+        if (this.hasWaiting) handshakes.initiator.cancel(endpoint, id);
       },
     });
   }
@@ -48,6 +48,6 @@ export class DialQueue {
   }
 
   private get hasRoom(): boolean {
-    return this.handshakes.dials < MAX_PENDING - RESERVED_DIALS;
+    return this.handshakes.initiator.size < MAX_PENDING - RESERVED_DIALS;
   }
 }

@@ -22,14 +22,14 @@ export const WARNING_INTERVAL_MS = 10_000;
 export class Handshakes {
   /** How many datagrams were dropped, by reason. */
   readonly drops = Object.fromEntries(HANDSHAKE_DROPS.map(reason => [reason, 0])) as Record<HandshakeDrop, number>;
-  /** When to call `timeout()`. Each command and each readable datagram brings it up to date. */
+  /** When to call `timeout()`. It is stored when it moves, because the host asks after each input. */
   deadline = Infinity;
   /** The caller takes the datagrams and the events out. */
   readonly outbox = new HandshakeOutbox();
 
   private keyring: Keyring;
   private readonly sessions: SessionTable;
-  private readonly initiator: Initiator;
+  readonly initiator: Initiator;
   private readonly responder: Responder;
   private readonly body = new Uint8Array(MAX_HANDSHAKE_DATAGRAM - ENVELOPE_OVERHEAD);
   private undecryptableEventAt = -Infinity;
@@ -40,37 +40,13 @@ export class Handshakes {
     this.keyring = options.keyring;
     this.sessions = options.sessions;
     this.sessions.setKeyring(options.keyring);
-    this.initiator = new Initiator(options, this.outbox);
+    this.initiator = new Initiator(options, this.outbox, () => this.updateDeadline());
     this.responder = new Responder(options, this.outbox);
-  }
-
-  /** How many dials are pending. */
-  get dials(): number {
-    return this.initiator.size;
   }
 
   /** Starts a handshake. With `expectedId`, answers from other nodes are rejected. */
   dial(now: number, to: Endpoint, expectedId?: NodeId, roundTripMs?: number): DialResult {
-    const result = this.initiator.dial(now, to, expectedId, roundTripMs);
-    this.updateDeadline();
-    return result;
-  }
-
-  /** See `Initiator.hail()`. */
-  hail(now: number, to: Endpoint, occupant: NodeId | undefined): void {
-    this.initiator.hail(now, to, occupant);
-    this.updateDeadline();
-  }
-
-  /** Ends the pending dial to this node, if there is one, without an event. */
-  cancel(to: Endpoint, id: NodeId): void {
-    this.initiator.cancel(to, id);
-    this.updateDeadline();
-  }
-
-  /** Whether node `id` has answered a pending dial after `since`. */
-  isAnsweredSince(to: Endpoint, since: number, id: NodeId): boolean {
-    return this.initiator.isAnsweredSince(to, since, id);
+    return this.initiator.dial(now, to, expectedId, roundTripMs);
   }
 
   /** The latest nodes whose Hello was answered after `since`. */
@@ -85,6 +61,7 @@ export class Handshakes {
    */
   receive(now: number, from: Endpoint, datagram: Uint8Array, waitedMs = 0): HandshakeDrop | undefined {
     const drop = this.process(now, from, datagram);
+    // The responder's deadline moves only with a datagram or a timeout.
     if (drop !== 'bad_size' && drop !== 'undecryptable') this.updateDeadline();
     if (drop === undefined) return undefined;
     this.drops[drop]++;
@@ -116,7 +93,6 @@ export class Handshakes {
     this.keyring = keyring;
     this.sessions.setKeyring(keyring);
     this.initiator.setKeyring(now, keyring);
-    this.updateDeadline();
   }
 
   /** Zeroes all handshake secrets when the node stops. */

@@ -59,6 +59,7 @@ export class Initiator {
   constructor(
     private readonly options: HandshakeOptions,
     private readonly outbox: HandshakeOutbox,
+    private readonly onDeadlineMoved: () => void,
   ) {
     this.keyring = options.keyring;
   }
@@ -208,7 +209,7 @@ export class Initiator {
     this.keyring = keyring;
     for (const pending of this.byAddress.values()) {
       // `timeout` restarts the dial with the primary key.
-      if (keyring.positionOf(pending.key.id) < 0) pending.resendAt = now;
+      if (keyring.positionOf(pending.key.id) < 0) this.schedule(pending, now);
     }
   }
 
@@ -258,7 +259,7 @@ export class Initiator {
     }
     pending.hellos = Math.min(pending.hellos, MAX_HELLOS - 1);
     const latest = now + RESEND_AFTER_MS + RESEND_JITTER_MS;
-    if (pending.resendAt > latest) pending.resendAt = latest;
+    if (pending.resendAt > latest) this.schedule(pending, latest);
   }
 
   private advance(now: number, pending: PendingHandshake): void {
@@ -271,7 +272,7 @@ export class Initiator {
     else if (pending.failure === 'self') this.fail(pending, 'self');
     else if (this.isClockSet(now, pending)) this.restart(now, pending);
     else if (pending.hellos < MAX_HELLOS + pending.quickResends) this.sendHello(now, pending);
-    else pending.resendAt = Infinity;
+    else this.schedule(pending, Infinity);
   }
 
   /**
@@ -336,11 +337,15 @@ export class Initiator {
     const quickMs = (1.25 * pending.roundTripMs + 1) * 2 ** pending.quickResends;
     if (pending.quickResends < QUICK_RESENDS && quickMs < RESEND_AFTER_MS) {
       pending.quickResends++;
-      pending.resendAt = now + quickMs;
-      return;
+      return this.schedule(pending, now + quickMs);
     }
-    pending.resendAt = now + pending.delay + randomUnit(this.options.random) * RESEND_JITTER_MS;
+    this.schedule(pending, now + pending.delay + randomUnit(this.options.random) * RESEND_JITTER_MS);
     pending.delay *= RESEND_FACTOR;
+  }
+
+  private schedule(pending: PendingHandshake, at: number): void {
+    pending.resendAt = at;
+    this.onDeadlineMoved();
   }
 
   private fail(pending: PendingHandshake, reason: HandshakeFailure): void {
@@ -357,6 +362,7 @@ export class Initiator {
   private forget(pending: PendingHandshake): void {
     this.abandonAttempt(pending);
     this.byAddress.delete(pending.address);
+    this.onDeadlineMoved();
   }
 }
 

@@ -60,10 +60,10 @@ describe('a silent member', () => {
     ['the silence has outlasted that stall', () => health.woke(0, 300), 6_000, 1],
     ['it has announced a delay', () => lab.context.memberDelays.record(idOf(0x10), 2, 0), 1_999, 0],
     ['this node suspects it already', () => learn(0x10, 'suspect', 0x80), 0, 0],
-    ['it answers a Hello', () => pin(handshakes, { isAnsweredSince: () => true }), 0, 0],
+    ['it answers a Hello', () => pin(handshakes.initiator, { isAnsweredSince: () => true }), 0, 0],
     [
       'it answers a Hello but not its session',
-      () => [link(0x10), pin(handshakes, { isAnsweredSince: () => true })],
+      () => [link(0x10), pin(handshakes.initiator, { isAnsweredSince: () => true })],
       0,
       1,
     ],

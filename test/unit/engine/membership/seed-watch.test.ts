@@ -12,7 +12,7 @@ let lab, table, seeds, watch, readiness, hails, dials;
 function start(options = {}) {
   [lab, table, readiness, hails, dials] = [new EngineLab(options), new MemberTable(), { wasEverReady: true }, [], []];
   tap(lab.handshakes, 'dial', (at, to) => dials.push({ at, to }));
-  tap(lab.handshakes, 'hail', (...args) => hails.push(args));
+  tap(lab.handshakes.initiator, 'hail', (...args) => hails.push(args));
   seeds = new Seeds(lab.context, lab.peers, table, lab.handshakes);
   watch = new SeedWatch(lab.context, lab.peers, table, seeds, lab.handshakes, readiness);
   seeds.set([SEED], 0);

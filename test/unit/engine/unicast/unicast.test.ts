@@ -211,7 +211,7 @@ describe('a silent member', () => {
     ['others do not reach it', () => {}, false, []],
     ['it is suspect', () => learn(1, { state: 'suspect' }), true, []],
     ['its link still reports', member => (member.flow.path.reportedAt = 1_000), true, []],
-    ['it answers a handshake', () => pin(handshakes, { isAnsweredSince: () => true }), true, []],
+    ['it answers a handshake', () => pin(handshakes.initiator, { isAnsweredSince: () => true }), true, []],
   ])('is on a cut path only if it is up, and answers only others: %s', (_, prepare, isReached, expected) => {
     prepare(connect(1));
     send();
@@ -241,7 +241,7 @@ describe('a silent member', () => {
     lab.context.memberDelays.record(MEMBER, 2, 0);
     for (const id of [MEMBER, idOf(2)]) unicast.dial(id, 0);
     expect(dials).toMatchObject([{ id: MEMBER, ms: 2_100 }]);
-    pin(handshakes, { isAnsweredSince: () => true });
+    pin(handshakes.initiator, { isAnsweredSince: () => true });
     expect([MEMBER, idOf(2)].map(id => unicast.isAnswering(id, 0))).toEqual([true, false]);
   });
 

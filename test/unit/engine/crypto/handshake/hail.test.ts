@@ -4,7 +4,7 @@ import { Lab } from './handshake-lab.js';
 function startLab() {
   const lab = new Lab();
   const [node, other] = [lab.node(), lab.node()];
-  const hail = (occupant?: string) => node.handshakes.hail(lab.now, other.endpoint, occupant);
+  const hail = (occupant?: string) => node.handshakes.initiator.hail(lab.now, other.endpoint, occupant);
   const outcomes = () => node.events.map(({ type }) => type);
   return { lab, node, other, hail, outcomes };
 }

@@ -107,18 +107,18 @@ describe('a dial that was answered', () => {
     const [initiator, responder] = [lab.node(), lab.node()];
     const { handshakes } = initiator;
     lab.lose = flight => typeOf(flight) === 'okboss';
-    expect(handshakes.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
+    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
     initiator.dial(responder);
     lab.runFor(2 * lab.latency - 1);
-    expect(handshakes.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
+    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
     lab.runFor(1);
     const answeredAt = lab.now;
     lab.runFor(9_000);
     expect(countDials(handshakes)).toBe(1);
-    expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt - 1, responder.id)).toBe(true);
-    expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt, responder.id)).toBe(false);
+    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, answeredAt - 1, responder.id)).toBe(true);
+    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, answeredAt, responder.id)).toBe(false);
     lab.runFor(10_000);
-    expect(handshakes.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
+    expect(handshakes.initiator.isAnsweredSince(responder.endpoint, START, responder.id)).toBe(false);
   });
 });
 
