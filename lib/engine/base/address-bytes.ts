@@ -32,9 +32,8 @@ export function addressToBytes(text: string): Uint8Array | undefined {
  * IPv6 address is easy to evade, and one per /48 would affect other customers.
  */
 export function addressPrefix(bytes: Uint8Array): string {
-  return isMappedIpv4(bytes)
-    ? String.fromCharCode(...bytes.subarray(12, 16))
-    : String.fromCharCode(...bytes.subarray(0, 7));
+  const prefix = isMappedIpv4(bytes) ? bytes.subarray(12, 16) : bytes.subarray(0, 7);
+  return String.fromCharCode(...prefix);
 }
 
 export function isMappedIpv4(bytes: Uint8Array): boolean {
@@ -42,25 +41,12 @@ export function isMappedIpv4(bytes: Uint8Array): boolean {
   return bytes[10] === 0xff && bytes[11] === 0xff;
 }
 
-/** Writes the four bytes of a dotted address. Returns false, possibly after a partial write, if it is invalid. */
-export function writeIpv4(text: string, into: Uint8Array, at: number): boolean {
-  let parts = 0;
-  let digits = 0;
-  let value = 0;
-  for (let i = 0; i <= text.length; i++) {
-    const code = i < text.length ? text.charCodeAt(i) : DOT;
-    if (code === DOT) {
-      if (parts === 4 || digits === 0 || value > 255) return false;
-      into[at + parts++] = value;
-      digits = 0;
-      value = 0;
-    } else {
-      digits++;
-      if (code < ZERO || code > ZERO + 9 || digits > 3) return false;
-      value = 10 * value + code - ZERO;
-    }
-  }
-  return parts === 4;
+/** Writes the four bytes of a dotted address. Returns false if it is invalid. */
+function writeIpv4(text: string, into: Uint8Array, at: number): boolean {
+  const parts = IPV4.exec(text)?.slice(1).map(Number);
+  if (parts === undefined || parts.some(part => part > 255)) return false;
+  into.set(parts, at);
+  return true;
 }
 
 /** RFC 5952: lower case, no leading zeros, the longest run of two or more zero groups (the first of equals) as `::`. */
@@ -78,5 +64,4 @@ function writeIpv6(text: string, into: Uint8Array): boolean {
   return true;
 }
 
-const ZERO = 0x30;
-const DOT = 0x2e;
+const IPV4 = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/;

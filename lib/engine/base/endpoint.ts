@@ -14,10 +14,8 @@ export function sameEndpoint(a: Endpoint, b: Endpoint): boolean {
 }
 
 /** `host:port`, with brackets around an IPv6 host. Used for logs and as a map key. */
-export function formatEndpoint(endpoint: Endpoint): string {
-  return endpoint.address.includes(':')
-    ? `[${endpoint.address}]:${endpoint.port}`
-    : `${endpoint.address}:${endpoint.port}`;
+export function formatEndpoint({ address, port }: Endpoint): string {
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
 export function isLoopback(endpoint: Endpoint): boolean {

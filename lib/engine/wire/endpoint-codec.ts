@@ -1,4 +1,4 @@
-import { addressToBytes, canonicalIpv6, isMappedIpv4, writeIpv4 } from '../base/address-bytes.js';
+import { addressToBytes, canonicalIpv6, isMappedIpv4 } from '../base/address-bytes.js';
 import { readUint, writeUint } from '../base/byte-order.js';
 import type { Endpoint } from '../base/endpoint.js';
 
@@ -8,15 +8,11 @@ const IPV6_BYTES = 18;
 
 /** Returns undefined if the address is not an IP literal. */
 export function encodeEndpoint({ address, port }: Endpoint): Uint8Array | undefined {
+  const mapped = addressToBytes(address);
+  if (mapped === undefined) return undefined;
   const isIpv4 = !address.includes(':');
   const bytes = new Uint8Array(isIpv4 ? IPV4_BYTES : IPV6_BYTES);
-  if (isIpv4) {
-    if (!writeIpv4(address, bytes, 0)) return undefined;
-  } else {
-    const ipv6 = addressToBytes(address);
-    if (ipv6 === undefined) return undefined;
-    bytes.set(ipv6);
-  }
+  bytes.set(isIpv4 ? mapped.slice(-4) : mapped);
   writeUint(bytes, bytes.length - 2, 2, port);
   return bytes;
 }
