@@ -108,7 +108,7 @@ export class PathSelector {
   }
 
   /** Whether the direct path has just lost the stream, and may soon win it back. */
-  get isUnsettled(): boolean {
+  get isContested(): boolean {
     return this.state.name === 'bypassed' && !this.isCutReported;
   }
 

@@ -108,7 +108,7 @@ export class Speculation {
   /** Call before a message of the application. */
   planShortcut(now: number): void {
     const { selector } = this;
-    if (this.isSearching || selector.isUnsettled || this.isBusy(now)) return;
+    if (this.isSearching || selector.isContested || this.isBusy(now)) return;
     const { usualMs, meanMs, isRising } = selector.delay;
     // The member's pauses delay every path. Those of a relay do not, so a relayed stream counts the waits too.
     const isRelayed = selector.relay !== undefined;

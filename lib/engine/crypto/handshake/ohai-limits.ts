@@ -29,9 +29,7 @@ export class OhaiLimits {
 
   private prefixBucket(now: number, address: Uint8Array): RateLimit {
     const prefix = addressPrefix(address);
-    return (
-      this.prefixes.get(prefix) ??
-      put(this.prefixes, prefix, new RateLimit(PREFIX_OHAIS_PER_SECOND, PREFIX_BURST, now), MAX_PREFIXES)
-    );
+    const bucket = this.prefixes.get(prefix) ?? new RateLimit(PREFIX_OHAIS_PER_SECOND, PREFIX_BURST, now);
+    return put(this.prefixes, prefix, bucket, MAX_PREFIXES);
   }
 }

@@ -25,7 +25,7 @@ describe('a direct path', () => {
   it('needs no probes', () => {
     const { selector } = createSelector();
     probe(selector, 1);
-    expect([selector.name, selector.relay, selector.isProbeDue(1e6), selector.isUnsettled]).toEqual([
+    expect([selector.name, selector.relay, selector.isProbeDue(1e6), selector.isContested]).toEqual([
       'direct',
       undefined,
       false,
@@ -40,7 +40,7 @@ describe('a direct path', () => {
     selector.ackedDirectly(1, 100);
     expect(selector.name).toBe('direct');
     selector.ackedVia(relay, 2, 100);
-    expect([selector.name, selector.relay, selector.isUnsettled]).toEqual(['bypassed', relay, true]);
+    expect([selector.name, selector.relay, selector.isContested]).toEqual(['bypassed', relay, true]);
   });
 
   it('does not move for a frame that the direct path never carried', () => {
@@ -69,7 +69,7 @@ describe('a path through a relay', () => {
   ])('after a direct ack of frame %i, %d ms after the relayed ack of frame 2, is %s', (number, ms, name) => {
     const { selector } = createSelector('bypassed');
     selector.ackedDirectly(number, ms);
-    expect([selector.name, selector.isUnsettled]).toEqual([name, false]);
+    expect([selector.name, selector.isContested]).toEqual([name, false]);
   });
 
   it('moves to another relay that is first, and measures each relay anew', () => {
@@ -180,7 +180,7 @@ describe('a cut path', () => {
     probe(selector, probes);
     selector.ackedVia(relay, 3, ms);
     selector.ackedVia(relay, 4, ms);
-    expect([cuts, selector.isUnsettled]).toEqual([expected, expected.length === 0]);
+    expect([cuts, selector.isContested]).toEqual([expected, expected.length === 0]);
   });
 
   it.each([
