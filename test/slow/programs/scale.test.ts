@@ -114,7 +114,7 @@ describe('a sender among 300 instances', () => {
   it('walks neither its peers nor its connections for a further handshake', async () => {
     const { engine } = sender.parts;
     const rekey = peer => {
-      engine.inputAt = simulation.network.now();
+      engine.now = simulation.network.now();
       sender.command(() => engine.coordinator.handshakeNeeded(peer, engine.now));
       return simulation.pass(10);
     };
