@@ -4,6 +4,7 @@ import { rawBytes } from './cluster-keys.js';
 import type { NodeSettings } from './node-settings.js';
 import { KEYS_FILE_VARIABLE } from './option-table.js';
 import { Secret } from './secret.js';
+import type { Clock } from '../../shared/index.js';
 
 const POLL_MS = 1_000;
 
@@ -17,11 +18,11 @@ export class KeyFileWatcher {
   private applied: Secret<readonly string[]>;
   /** The result of the last read, and whether it has been acted on. */
   private last: { outcome: Secret<string>; isHandled: boolean } | undefined;
-  private cancel: (() => void) | undefined;
 
   constructor(
     private readonly path: string,
-    private readonly settings: Pick<NodeSettings, 'keys' | 'network' | 'logger'>,
+    private readonly settings: Pick<NodeSettings, 'keys' | 'logger'>,
+    private readonly clock: Clock,
     private readonly shutdown: ShutdownState,
     private readonly rotateKeys: (keys: readonly string[]) => Promise<void>,
   ) {
@@ -29,14 +30,8 @@ export class KeyFileWatcher {
     this.schedule();
   }
 
-  stop(): void {
-    this.cancel?.();
-  }
-
   private schedule(): void {
-    if (this.shutdown.hasReached('closing')) return;
-    const { network } = this.settings;
-    this.cancel = network.schedule(network.now() + POLL_MS, () => void this.poll().finally(() => this.schedule()));
+    this.clock.schedule(this.clock.now() + POLL_MS, () => void this.poll().finally(() => this.schedule()));
   }
 
   private async poll(): Promise<void> {

@@ -7,6 +7,7 @@ import { ShutdownState } from '../../../../lib/runtime/base/shutdown-state.js';
 import { KeyFileWatcher } from '../../../../lib/runtime/config/key-file-watcher.js';
 import { Secret } from '../../../../lib/runtime/config/secret.js';
 import { secretVolume } from '../../../support/secret-volume.js';
+import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 
 const [OLD, NEW] = ['a', 'b'].map(digit => `hex:${digit.repeat(64)}`);
 
@@ -21,12 +22,7 @@ function watch() {
     onScheduled?.();
   };
   const shutdown = new ShutdownState(0);
-  const watcher = new KeyFileWatcher(
-    settings.keyFile,
-    { ...settings, network: { now: () => 0, schedule } },
-    shutdown,
-    rotate,
-  );
+  const watcher = new KeyFileWatcher(settings.keyFile, settings, { now: () => 0, schedule }, shutdown, rotate);
   const poll = async times => {
     for (let i = 0; i < times; i++) {
       tick();
@@ -112,16 +108,19 @@ function watchWith(rotate) {
   };
   const settings = { keys: new Secret([OLD]), logger: { warn: code => warnings.push(code) } };
   const shutdown = new ShutdownState(0);
-  const watcher = new KeyFileWatcher(path, { ...settings, network: { now: () => 5, schedule } }, shutdown, rotate);
+  let now = 5;
+  const scheduler = new Scheduler({ now: () => now, schedule });
+  void new KeyFileWatcher(path, settings, scheduler, shutdown, rotate);
   update(`${OLD}\n${NEW}`);
   const tick = () => {
-    const [callback] = timers.keys();
+    const [[callback, at]] = timers;
+    now = at;
     timers.clear();
     callback();
   };
   const close = () => {
     shutdown.enter('closing', 5);
-    watcher.stop();
+    scheduler.stop();
   };
   return { close, timers, warnings, tick };
 }

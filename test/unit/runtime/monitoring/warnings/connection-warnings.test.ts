@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { GwyhNodeOptions } from '../../../../../lib/runtime/config/gwyh-node-options.js';
 import { resolveSettings } from '../../../../../lib/runtime/config/node-settings.js';
+import { GwyhNode } from '../../../../../lib/runtime/index.js';
 import { ConnectionWarnings } from '../../../../../lib/runtime/monitoring/warnings/connection-warnings.js';
 import { VirtualNetwork } from '../../../../../lib/testing/virtual-network.js';
 
@@ -11,10 +12,12 @@ let warned: string[];
 let hasPeers: boolean;
 let port: number;
 
+const logger = { log: () => undefined, error: () => undefined, warn: (message: string) => void warned.push(message) };
+
 function start(options: GwyhNodeOptions = {}, { isSingle = false, hasJoined = false } = {}): ConnectionWarnings {
-  const logger = { log: () => undefined, error: () => undefined, warn: (message: string) => void warned.push(message) };
   return new ConnectionWarnings(
     resolveSettings({ network, logger, ...options }, {}),
+    network,
     () => !hasPeers,
     () => port,
     () => isSingle,
@@ -109,9 +112,11 @@ describe('the operator is told', () => {
     expect(warned).toEqual([]);
   });
 
-  it('nothing any more once stopped', () => {
-    start({ peers: ['a:1'] }).stop();
-    network.advance(600_000);
+  it('nothing by a node that has closed', async () => {
+    const node = new GwyhNode({ network, logger, peers: ['127.0.0.1:1'] });
+    await node.start();
+    await network.until(node.close());
+    await network.run(600_000);
     expect(warned).toEqual([]);
   });
 });
@@ -144,7 +149,6 @@ it('a sender without a fitting key stays tracked while it keeps sending', () => 
 });
 
 it('CPU starvation is logged once a minute', () => {
-  const warnings = start();
-  warnings.stop();
+  const warnings = start({ peers: [] });
   expect([0, 59_999, 1].map(ms => (network.advance(ms), warnings.starved(), warned.length))).toEqual([1, 1, 2]);
 });
