@@ -35,6 +35,12 @@ export abstract class WindowedConsumer<Parts extends ConsumerParts> extends Cons
     return this.pending > MEMORY_SHARE * maxBytes && !this.budget.admits(this, maxBytes / 2);
   }
 
+  /** Call for the first event after a pause. */
+  resume(now: number): void {
+    this.progressAt = now;
+    this.raisedLimit = 0;
+  }
+
   /** While memory is short, any unfinished event fills the window. */
   protected fillsWindow(events: number, bytes: number): boolean {
     return events >= WINDOW_EVENTS || bytes >= WINDOW_BYTES || this.isMemoryShort;

@@ -27,10 +27,9 @@ export class BlockedEvents extends WindowedConsumer<BlockedEventsParts> {
   }
 
   add(bytes: number): void {
-    if (this.size === 0) this.raisedLimit = 0;
+    if (this.size === 0) this.resume(this.parts.scheduler.now());
     this.size++;
     this.bytes += bytes;
-    if (this.size === 1) this.progressAt = this.parts.scheduler.now();
   }
 
   remove(bytes: number): void {

@@ -203,10 +203,7 @@ export class OwnedEvents {
   }
 
   private charge({ route, bytes }: OutgoingEvent, now: number): void {
-    if (route.bytes === 0) {
-      route.progressAt = now;
-      route.raisedLimit = 0;
-    }
+    if (route.bytes === 0) route.resume(now);
     this.budget.charge(route, bytes);
     this.size++;
   }

@@ -125,10 +125,7 @@ export class ReplicaOutcomes {
       this.skip(event, id, 'full');
       return undefined;
     }
-    if (replica.events.size === 0) {
-      replica.progressAt = now;
-      replica.raisedLimit = 0;
-    }
+    if (replica.events.size === 0) replica.resume(now);
     budget.charge(replica, event.bytes);
     replica.add(event);
     event.awaited.add(id);
