@@ -6,8 +6,7 @@ export * from './runtime/index.js';
 export { gwyh } from './nest/module/gwyh.bootstrap.js';
 export { GwyhClientProxy } from './nest/client/gwyh.client.js';
 export type { DataArgument, RequestArguments, ResponseOf } from './nest/client/message-maps.js';
-export { GwyhServiceClient } from './nest/client/gwyh.service-client.js';
-export type { GwyhServiceOptions } from './nest/client/gwyh.service-client.js';
+export { GwyhServiceClient, type GwyhServiceOptions } from './nest/client/gwyh.service-client.js';
 export { GwyhClientsModule } from './nest/module/service-clients.js';
 export type {
   GwyhAsyncClientRegistration,
@@ -22,16 +21,13 @@ export {
   type GwyhExpectedGroups,
   type GwyhUndeliveredReason,
 } from './runtime/internal.js';
-export { OnGwyhUndelivered } from './nest/module/on-gwyh-undelivered.decorator.js';
-export type { GwyhUndeliveredEvent } from './nest/module/on-gwyh-undelivered.decorator.js';
+export { OnGwyhUndelivered, type GwyhUndeliveredEvent } from './nest/module/on-gwyh-undelivered.decorator.js';
 export type { GwyhClientOptions } from './nest/client/gwyh.client-options.js';
 export { GWYH_TRANSPORT } from './nest/options/gwyh.constants.js';
-export { GwyhContext } from './nest/context/gwyh.context.js';
-export type { GwyhContextArgs } from './nest/context/gwyh.context.js';
+export { GwyhContext, type GwyhContextArgs } from './nest/context/gwyh.context.js';
 export { GwyhEncodeError, GwyhEventsOnlyError } from './nest/errors/gwyh.errors.js';
 export type { GwyhEvents, GwyhStatus } from './nest/monitoring/gwyh.events.js';
-export { GwyhHealthIndicator } from './nest/module/gwyh.health.js';
-export type { GwyhHealth, GwyhHealthOptions } from './nest/module/gwyh.health.js';
+export { GwyhHealthIndicator, type GwyhHealth, type GwyhHealthOptions } from './nest/module/gwyh.health.js';
 export type {
   GwyhModuleAsyncOptions,
   GwyhModuleExtras,
