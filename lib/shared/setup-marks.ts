@@ -12,9 +12,16 @@ export const KEYV_STORE = Symbol.for('nestjs-gwyh.keyv-store');
 
 /**
  * On a request-scoped or transient instance with `@GwyhCached()`: the object that stands for all instances that share its
- * entries. Its prototype has the property too, without a value.
+ * entries. Its prototype has the property too, without a value. An origin that stands for a consumer is its own origin.
  */
 export const PROVIDER_ORIGIN = Symbol.for('nestjs-gwyh.provider-origin');
+
+/** What the replicas of a service know a provider by. */
+export interface ProviderName {
+  readonly text: string;
+  /** Why another replica could mean another provider by it. */
+  readonly doubt: 'lazy' | 'same-name' | undefined;
+}
 
 /** On the prototype that has a method of this name with `@GwyhCached()`. */
 export function cachedMethodMark(name: string | symbol): symbol {

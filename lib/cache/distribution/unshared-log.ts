@@ -11,7 +11,7 @@ const ADVICE = {
     'the service has no name of its own, and two applications can have the same default (reason: no-service). Set ' +
     '"service" or GWYH_SERVICE.',
   'same-name':
-    'two providers have this method, and their classes have one name (reason: same-name). Give each its own class name.',
+    'its provider, or a consumer of it, has a namesake in a module of the same name (reason: same-name). Rename one.',
   lazy: 'its class is no provider or controller at startup (reason: lazy). Import its module eagerly, or use wrap().',
   // It concerns all keys, so `Distribution` warns of it.
   zone: undefined,

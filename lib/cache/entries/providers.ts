@@ -1,78 +1,70 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { cacheInternalsOf } from '../../runtime/internal.js';
-import { PROVIDER_ORIGIN } from '../../shared/index.js';
+import { PROVIDER_ORIGIN, type ProviderName } from '../../shared/index.js';
 import { chainOf } from '../values/classes.js';
 import type { MethodIdentity } from './methods.js';
 
-/** Tells the providers of one class apart. An object that is no provider, such as a guard, has none. */
-const NUMBER = Symbol('provider');
+/** Tells the providers of one class apart, by the identity of its value. */
+const NAME = Symbol('provider');
 
-type Provider = { readonly [NUMBER]?: number; readonly [PROVIDER_ORIGIN]?: Provider };
+/** Stands for all objects that are no providers, such as guards. */
+const NO_PROVIDER: ProviderName = { text: '', doubt: 'lazy' };
+
+type Provider = { readonly [NAME]?: ProviderName; readonly [PROVIDER_ORIGIN]?: Provider };
 
 /** Returns the identity that a cached method has on an instance. */
-type Identify = (instance: Provider, providers?: Providers) => MethodIdentity;
+type Identify = (instance: Provider, providers: Providers | undefined) => MethodIdentity;
 
-/** The cached methods that each prototype declares. */
-const declarations = new WeakMap<object, Identify[]>();
+/** The prototypes that declare a cached method. */
+const declaring = new WeakSet<object>();
 
 let lastId = 0;
 
 /** A method that two classes inherit has two identities, since each may read its own table. So has one of two providers. */
 export function declareMethod(prototype: object, name: string | symbol): Identify {
-  const byClass = new WeakMap<object, Map<number, MethodIdentity>>();
-  // The declaring class separates an override from the method that it calls through `super`.
-  const nameOn = (type: Function): string => `${type.name} ${prototype.constructor.name}.${String(name)}`;
-  const identify: Identify = (instance, providers) => {
-    const provider = instance[PROVIDER_ORIGIN] ?? instance;
-    providers?.meet(provider);
+  const byClass = new WeakMap<object, WeakMap<ProviderName, MethodIdentity>>();
+  // The depth separates an override from the method that it calls through `super`.
+  const declaration = `${chainOf(prototype).length}.${String(name)}`;
+  Object.defineProperty(prototype, PROVIDER_ORIGIN, { value: undefined, writable: true });
+  declaring.add(prototype);
+  return (instance, providers) => {
+    const origin = instance[PROVIDER_ORIGIN] ?? instance;
+    const provider = origin[NAME] ?? providers?.findName(origin) ?? NO_PROVIDER;
     // A Proxy around the provider may wrap the function that `instance.constructor` returns.
     const type: Function = Object.getPrototypeOf(instance).constructor;
-    const methods = byClass.getOrInsertComputed(type, () => new Map());
-    return methods.getOrInsertComputed(provider[NUMBER] ?? 0, () => ({ id: ++lastId, name: nameOn(type) }));
+    const methods = byClass.getOrInsertComputed(type, () => new WeakMap());
+    return methods.getOrInsertComputed(provider, ({ text, doubt }) => ({
+      id: ++lastId,
+      name: `${text} ${type.name} ${declaration}`,
+      doubt,
+    }));
   };
-  Object.defineProperty(prototype, PROVIDER_ORIGIN, { value: undefined, writable: true });
-  declarations.getOrInsert(prototype, []).push(identify);
-  return identify;
 }
 
-/** The providers and controllers of one application that have cached methods. */
+/** Names the providers and controllers of one application that have cached methods. */
 export class Providers {
-  private readonly atStartup = new Map<string, Set<MethodIdentity>>();
   /** The prototypes whose instances are no providers, so that each call does not list the providers again. */
   private readonly unlisted = new WeakSet<object>();
 
   constructor(private readonly node: GwyhNode) {
-    if (!node.isRunning) cacheInternalsOf(node).beforeStartupHooks?.(() => this.listMethods());
+    if (!node.isRunning) cacheInternalsOf(node).beforeStartupHooks?.(() => this.nameAll());
   }
 
-  /** Call before a method of the instance is identified. It may belong to a lazy module. */
-  meet(instance: Provider): void {
-    if (instance[NUMBER] !== undefined || this.unlisted.has(Object.getPrototypeOf(instance))) return;
-    this.numberAll();
-    if (instance[NUMBER] === undefined) this.unlisted.add(Object.getPrototypeOf(instance));
+  /** For an object without a name. It may belong to a lazy module, or stand for a request-scoped consumer. */
+  findName(origin: Provider): ProviderName | undefined {
+    const prototype = Object.getPrototypeOf(origin);
+    if (origin[PROVIDER_ORIGIN] === origin || !this.unlisted.has(prototype)) this.nameAll();
+    if (origin[NAME] === undefined) this.unlisted.add(prototype);
+    return origin[NAME];
   }
 
-  /** Why another replica could mean another method by this one's name. It may have loaded other lazy modules. */
-  doubtAbout(method: MethodIdentity): 'lazy' | 'same-name' | undefined {
-    const namesakes = this.atStartup.get(method.name);
-    if (!namesakes?.has(method)) return 'lazy';
-    return namesakes.size > 1 ? 'same-name' : undefined;
+  private nameAll(): void {
+    for (const [origin, name] of cacheInternalsOf(this.node).listOrigins?.() ?? []) {
+      if (!chainOf(origin).some(each => declaring.has(each))) continue;
+      Reflect.defineProperty(origin as Provider, NAME, {
+        value: (origin as Provider)[NAME] ?? name,
+        configurable: true,
+      });
+    }
   }
-
-  private listMethods(): void {
-    const methods = this.numberAll().flatMap(each => declarationsOf(each).map(identify => identify(each)));
-    for (const method of methods) this.atStartup.getOrInsert(method.name, new Set()).add(method);
-  }
-
-  private numberAll(): Provider[] {
-    const all = cacheInternalsOf(this.node).listOrigins?.() ?? [];
-    const providers = all.filter((each): each is Provider => declarationsOf(each).length > 0);
-    for (const provider of providers)
-      Reflect.defineProperty(provider, NUMBER, { value: provider[NUMBER] ?? ++lastId, configurable: true });
-    return providers;
-  }
-}
-
-function declarationsOf(provider: unknown): Identify[] {
-  return chainOf(provider).flatMap(each => declarations.get(each) ?? []);
 }

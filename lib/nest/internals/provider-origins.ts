@@ -1,6 +1,7 @@
 import type { ModulesContainer, NestContainer } from '@nestjs/core';
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
-import { PROVIDER_ORIGIN } from '../../shared/index.js';
+import type { Module } from '@nestjs/core/injector/module.js';
+import { PROVIDER_ORIGIN, type ProviderName } from '../../shared/index.js';
 import { wrappersOf } from './container.js';
 import { expectMethods } from './expect-of-nest.js';
 
@@ -34,9 +35,38 @@ export function markOrigins(): void {
   }
 }
 
-/** The providers and controllers. A transient one that has consumers is listed once for each. */
-export function listOrigins(modules: ModulesContainer): unknown[] {
-  return wrappersOf(modules).flatMap(wrapper => [...(origins.get(wrapper)?.values() ?? [wrapper.instance])]);
+/**
+ * Returns a function that lists the providers and controllers, and a transient one once more for each consumer. Nest's
+ * ids are random, so each is named by its module and token, and by those of its consumers. Call this before any lazy
+ * module is loaded.
+ */
+export function originsIn(modules: ModulesContainer): () => (readonly [unknown, ProviderName])[] {
+  const eagerModules = [...modules.values()];
+  return () => {
+    const eager = eagerModules.flatMap(module =>
+      consumersIn(module).map(wrapper => ({ id: wrapper.id, text: `${module.name}.${textOf(wrapper)}` })),
+    );
+    const texts = new Map(eager.map(({ id, text }) => [id, text]));
+    const namesakes = Map.groupBy(eager, ({ text }) => text);
+    const nameOf = (ids: string[]): ProviderName => {
+      const parts = ids.map(id => texts.get(id));
+      const text = parts.join(' ');
+      if (parts.includes(undefined)) return { text, doubt: 'lazy' };
+      return { text, doubt: parts.some(part => namesakes.get(part!)!.length > 1) ? 'same-name' : undefined };
+    };
+    // An alias may stand for another provider on another replica.
+    const wrappers = wrappersOf(modules).filter(({ isAlias }) => !isAlias);
+    return wrappers.flatMap(wrapper =>
+      [...(origins.get(wrapper) ?? []), [undefined, wrapper.instance] as const].map(
+        ([consumerId, origin]) => [origin, nameOf([wrapper.id, ...(consumerId?.split(':') ?? [])])] as const,
+      ),
+    );
+  };
+}
+
+/** `name` is that of the class, if the provider has one. */
+function textOf({ token, name }: InstanceWrapper): string {
+  return `${typeof token === 'function' ? token.name : String(token)}:${String(name)}`;
 }
 
 /** The provider's own origin is the placeholder that Nest keeps in place of a singleton. */
@@ -44,7 +74,10 @@ function originOf(wrapper: InstanceWrapper, consumerId: string | undefined): obj
   const byConsumer = origins.getOrInsertComputed(wrapper, () => new Map());
   const isConsumer = byConsumer.has(consumerId) || isLasting(wrapper, consumerId);
   if (!isConsumer) return byConsumer.getOrInsert(undefined, wrapper.instance);
-  return byConsumer.getOrInsertComputed(consumerId, () => Object.create(wrapper.metatype!.prototype));
+  return byConsumer.getOrInsertComputed(consumerId, () => {
+    const origin = Object.create(wrapper.metatype!.prototype);
+    return Object.defineProperty(origin, PROVIDER_ORIGIN, { value: origin });
+  });
 }
 
 /** False for `ModuleRef.resolve()`, and for the class of `ModuleRef.create()`, which gets a new id each time. */
@@ -53,7 +86,11 @@ function isLasting({ id: ownId, host }: InstanceWrapper, consumerId: string | un
   const [first, ...inner] = consumerId?.split(':') ?? [];
   if (first === undefined || (first === ownId && inner.length === 0)) return false;
   const modules = (host!['container'] as NestContainer).getModules();
-  return wrappersOf(modules, ['providers', 'controllers', 'injectables', 'middlewares']).some(({ id }) => id === first);
+  return [...modules.values()].flatMap(consumersIn).some(({ id }) => id === first);
+}
+
+function consumersIn({ providers, controllers, injectables, middlewares }: Module): InstanceWrapper[] {
+  return [providers, controllers, injectables, middlewares].flatMap(wrappers => [...wrappers.values()]);
 }
 
 /** The place holds an empty object of the class, until Nest has called the constructor. */

@@ -171,7 +171,7 @@ describe('methods with one key', () => {
       tables.push(await loadLazily(app, 'games'));
       expect(await readAllTables()).toEqual([...names, 'games']);
     }
-    expect(loads()).toBe(8);
+    expect(loads()).toBe(distribute ? 7 : 8);
   });
 
   it('stay on their instance if their module is lazy, since another replica may have loaded a namesake', async () => {
@@ -204,10 +204,12 @@ describe('methods with one key', () => {
         { provide: 'TABLE', useValue: name },
       ],
     }));
-    const { apps, loads } = await start({ imports }, { size: 2, distribute });
-    for (const app of [...apps, ...apps])
+    const { apps, cluster, loads } = await start({ imports }, { size: 2, distribute });
+    for (const app of [...apps, ...apps]) {
       expect(await Promise.all(names.map(name => findIn(app, name)))).toEqual(names);
-    expect(loads()).toBe(4);
+      await cluster.settle();
+    }
+    expect(loads()).toBe(distribute ? 2 : 4);
   });
 
   @Injectable({ scope: Scope.TRANSIENT })
@@ -228,8 +230,8 @@ describe('methods with one key', () => {
   }
 
   it.each([
-    [Scope.DEFAULT, ['books', 'films'], 4],
-    [Scope.REQUEST, ['books', 'films'], 4],
+    [Scope.DEFAULT, ['books', 'films'], 2],
+    [Scope.REQUEST, ['books', 'films'], 2],
     [Scope.DEFAULT, ['books'], 1],
   ])('have an entry for each consumer of a transient provider (scope %s, %j)', async (scope, names, expectedLoads) => {
     const metadata = { providers: [Repository, ...names.map(name => consumerOf(name, scope))] };
@@ -239,6 +241,29 @@ describe('methods with one key', () => {
       await cluster.settle();
     }
     expect(loads()).toBe(expectedLoads);
+  });
+
+  it('stay on their instance if the consumers of a transient provider have one name', async () => {
+    const shared = { module: class Shared {}, providers: [Repository], exports: [Repository] };
+    const imports = ['books', 'films'].map(name => ({
+      module: class Feature {},
+      imports: [shared],
+      providers: [
+        { ...consumerOf(name), provide: 'consumer' },
+        { provide: name, useExisting: 'consumer' },
+      ],
+    }));
+    const { apps, cluster } = await start({ imports }, { size: 2, distribute: true });
+    await apps[0].get('books').find(7);
+    await cluster.settle();
+    expect(await apps[1].get('films').find(7)).toBe('films');
+  });
+
+  it('keep the consumers of a transient provider apart after a call on an instance that is no provider', async () => {
+    const providers = [Repository, consumerOf('books', Scope.REQUEST), consumerOf('films', Scope.REQUEST)];
+    const { app } = await start({ providers });
+    await (await app.get(ModuleRef).create(Repository)).find(1);
+    expect([await findIn(app, 'books'), await findIn(app, 'films')]).toEqual(['books', 'films']);
   });
 
   it('share an entry among the transient instances of a class that is created for each job', async () => {
