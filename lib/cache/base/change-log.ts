@@ -5,7 +5,8 @@ import { LRUCache } from 'lru-cache';
  * them, so a full log costs loads, and never keeps an old value.
  */
 export class ChangeLog<Row extends object | number> extends LRUCache<string, Row> {
-  private lastClearAt = -Infinity;
+  /** The time of the last change that may concern any id. */
+  clearedAt = -Infinity;
 
   /** @param timeOf the time of the change that must not be forgotten with a row. */
   constructor(maxRows: number, timeOf: (row: Row) => number) {
@@ -19,12 +20,7 @@ export class ChangeLog<Row extends object | number> extends LRUCache<string, Row
     });
   }
 
-  /** The time of the last change that may concern any id. */
-  get clearedAt(): number {
-    return this.lastClearAt;
-  }
-
   recordClear(at: number): void {
-    this.lastClearAt = Math.max(this.lastClearAt, at);
+    this.clearedAt = Math.max(this.clearedAt, at);
   }
 }

@@ -25,16 +25,11 @@ export class CopyWarnings {
   check(key: string, original: unknown, copy: unknown): void {
     if (Object.is(original, copy)) return;
     const lostClass = findLostClass(original, copy);
-    if (lostClass === undefined) this.compare(key, original, copy);
-    else this.warnOfLostClass(key, lostClass);
-  }
-
-  private warnOfLostClass(key: string, name: string): void {
-    if (!this.throttle.admit(`class ${name}`)) return;
-    this.logger.warn(
-      'GWYH_CACHE_COPY_CHANGES_VALUE',
-      `The option "copy" has turned an instance of ${JSON.stringify(name)} into a plain object, in the value of the ` +
-        `cache key ${quoteKey(key)}. Its methods are gone, and @Exclude() no longer hides its fields. ${REMEDY}`,
+    if (lostClass === undefined) return this.compare(key, original, copy);
+    this.warn(
+      `class ${lostClass}`,
+      `has turned an instance of ${JSON.stringify(lostClass)} into a plain object, in the value of the cache key ` +
+        `${quoteKey(key)}. Its methods are gone, and @Exclude() no longer hides its fields.`,
     );
   }
 
@@ -44,11 +39,13 @@ export class CopyWarnings {
     if (count >= COMPARISONS_PER_PREFIX || this.comparisons.size >= MAX_PREFIXES) return;
     this.comparisons.set(prefix, count + 1);
     const change = describeChange(original, copy);
-    if (change === undefined || !this.throttle.admit(`prefix ${prefix}`)) return;
-    this.logger.warn(
-      'GWYH_CACHE_COPY_CHANGES_VALUE',
-      `The option "copy" has changed the value of the cache key ${quoteKey(key)}. ${change} ${REMEDY}`,
-    );
+    if (change === undefined) return;
+    this.warn(`prefix ${prefix}`, `has changed the value of the cache key ${quoteKey(key)}. ${change}`);
+  }
+
+  private warn(topic: string, problem: string): void {
+    if (!this.throttle.admit(topic)) return;
+    this.logger.warn('GWYH_CACHE_COPY_CHANGES_VALUE', `The option "copy" ${problem} ${REMEDY}`);
   }
 }
 

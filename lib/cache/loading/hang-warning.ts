@@ -3,6 +3,7 @@ import { BackgroundTimer } from '../../runtime/internal.js';
 import { quoteKey } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
 import type { Read } from '../entries/read.js';
+import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import type { Scope } from '../writing/scope.js';
 
 const HANG_MS = 10_000;
@@ -45,8 +46,11 @@ export class HangWarning {
     this.loads.delete(load);
   }
 
-  warnOfTimeout({ message }: Error, scope: Scope): void {
-    this.warn(scope, message);
+  /** Warns, and returns the error for the read's caller. */
+  timeOut({ key, settings }: Read, scope: Scope): GwyhLoadTimeoutError {
+    const error = new GwyhLoadTimeoutError(key, settings.loadTimeoutMs);
+    this.warn(scope, error.message);
+    return error;
   }
 
   private check(): void {

@@ -3,6 +3,8 @@ import { noteSetup, optionsProviders } from '../../shared/index.js';
 import { isOptionsDependency } from './options-dependencies.js';
 import { GwyhCache } from '../api/gwyh-cache.js';
 import { chainOf } from '../values/classes.js';
+import type { Method } from './intercept.js';
+import { listOf, metadata } from './metadata.js';
 import { isWithoutCache } from './without-cache.js';
 import { isObservable } from '../base/is-observable.js';
 import { runWithArguments } from '../writing/scope.js';
@@ -32,7 +34,7 @@ interface Injected {
   [MODULE_REF]?: object;
 }
 
-export type Method = (this: object, ...args: unknown[]) => unknown;
+type Target = [prototype: object, name: string | symbol, descriptor: PropertyDescriptor];
 
 /** A call of a decorated method. */
 export interface Call {
@@ -45,14 +47,6 @@ export interface Call {
   readonly proceed: () => Promise<unknown>;
 }
 
-/** What `reflect-metadata`, which Nest loads, adds to `Reflect`. */
-interface Metadata {
-  getMetadata(key: unknown, target: object, name?: string | symbol): unknown;
-  getOwnMetadataKeys(target: object): unknown[];
-  defineMetadata(key: unknown, value: unknown, target: object): void;
-}
-
-const metadata = Reflect as unknown as Metadata;
 const decoratedPrototypes = { '@GwyhCached()': new WeakSet<object>(), '@GwyhInvalidates()': new WeakSet<object>() };
 
 /**
@@ -61,11 +55,11 @@ const decoratedPrototypes = { '@GwyhCached()': new WeakSet<object>(), '@GwyhInva
  */
 export function decorateMethod(
   decorator: Decorator,
-  [prototype, name, descriptor]: [object, string | symbol, PropertyDescriptor],
+  [prototype, name, descriptor]: Target,
   intercept: (call: Call) => Promise<unknown>,
   warnOfMisuse: (firstCall: Call) => void,
 ): void {
-  const label = checkMethod(decorator, prototype, name, descriptor);
+  const label = checkMethod(decorator, [prototype, name, descriptor]);
   const method = descriptor.value as Method;
 
   async function callMethod(instance: object, args: unknown[]): Promise<unknown> {
@@ -143,7 +137,7 @@ export function supplyCache(cache: GwyhCache, providers: readonly unknown[]): vo
 }
 
 function addToMetadata(key: string, item: unknown, { constructor }: object): void {
-  const items = (metadata.getMetadata(key, constructor) ?? []) as unknown[];
+  const items = listOf(key, constructor);
   if (!items.includes(item)) metadata.defineMetadata(key, [...items, item], constructor);
 }
 
@@ -160,12 +154,7 @@ export function hasDecorator(provider: unknown, decorator: Decorator): boolean {
 }
 
 /** Returns the words that name the method in errors. */
-function checkMethod(
-  decorator: string,
-  prototype: object,
-  name: string | symbol,
-  descriptor: PropertyDescriptor,
-): string {
+function checkMethod(decorator: Decorator, [prototype, name, descriptor]: Target): string {
   if (typeof name === 'object') throw new GwyhError(`${decorator} needs "experimentalDecorators" in tsconfig.json.`);
   const type = typeof prototype === 'function' ? prototype : prototype.constructor;
   const label = `${decorator} on ${type.name}${name === undefined ? '' : `.${String(name)}`}`;

@@ -1,5 +1,6 @@
 import { countUndefined } from '../base/name-check.js';
-import type { Call, Method } from './method-decoration.js';
+import type { Method } from './intercept.js';
+import type { Call } from './method-decoration.js';
 
 /** How many missing parts a key is given. A loop in it may read on until one is missing. */
 const MAX_FILLED = 500;

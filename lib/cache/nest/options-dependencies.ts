@@ -1,4 +1,5 @@
 import { type OptionsProvider, takeOptionsProviders } from '../../shared/index.js';
+import { listOf } from './metadata.js';
 
 /** The parts of Nest's dynamic modules and custom providers that lead to other providers. */
 interface Definition {
@@ -74,9 +75,4 @@ function unwrap(reference: unknown): unknown {
     // It belongs to another application, whose files are still loading.
     return undefined;
   }
-}
-
-function listOf<Item = unknown>(key: string, type: object): Item[] {
-  const metadata = Reflect as unknown as { getMetadata(key: string, target: object): Item[] | undefined };
-  return metadata.getMetadata(key, type) ?? [];
 }

@@ -1,7 +1,8 @@
 import { beginWrite, invalidateNulls, type Names } from '../api/cache-namespace.js';
 import { type InvalidateSettings, parseStrings } from '../base/cache-options.js';
 import { findMark } from '../base/name-check.js';
-import type { Call, Method } from './method-decoration.js';
+import type { Method } from './intercept.js';
+import type { Call } from './method-decoration.js';
 
 type Source = readonly string[] | Method | undefined;
 

@@ -31,7 +31,7 @@ interface Sample {
 interface History {
   last: Sample;
   invalidatedAt: number;
-  beforeInvalidation: Sample | undefined;
+  beforeInvalidation?: Sample;
   /** Until when the commit of an earlier invalidation may still come. */
   commitDueUntil: number;
 }
@@ -52,16 +52,8 @@ export class Excuses {
     if (!awaitsRecheck(entry)) return void this.histories.delete(read.loadId);
     const invalidatedAt = this.invalidatedAt(read.id, entry);
     const sample = { value, at: startedAt };
-    const history = this.histories.get(read.loadId);
-    if (history === undefined) {
-      this.histories.set(read.loadId, {
-        last: sample,
-        invalidatedAt,
-        beforeInvalidation: undefined,
-        commitDueUntil: -Infinity,
-      });
-      return;
-    }
+    const history = this.histories.get(read.loadId) ?? { last: sample, invalidatedAt, commitDueUntil: -Infinity };
+    this.histories.set(read.loadId, history);
     const { last } = history;
     if (invalidatedAt > history.invalidatedAt) {
       if (!showsChange(history, last.value)) history.commitDueUntil = history.invalidatedAt + this.commitLagMs;

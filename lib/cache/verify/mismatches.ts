@@ -2,7 +2,6 @@ import type { CheckResult } from '../base/check-counts.js';
 import type { Moment } from '../base/moment.js';
 import { hearFromAll } from '../bus/key-listing.js';
 import { keyTag } from '../entries/dependencies.js';
-import type { EntryStore } from '../entries/entry-store.js';
 import { type Entry, slotOfId } from '../entries/entry-table.js';
 import type { LoadParts } from '../loading/load.js';
 import { type CheckedKey, type CheckLog, type Evidence, maskedPrefixOf } from './check-log.js';
@@ -54,7 +53,6 @@ export class Mismatches {
 
   constructor(
     private readonly parts: LoadParts,
-    private readonly entries: EntryStore,
     private readonly log: CheckLog,
   ) {}
 
@@ -119,7 +117,7 @@ export class Mismatches {
 
   private concludeLate(mismatch: Pending): void {
     if (!this.remainsUnexplained(mismatch) || !this.isCurrent(mismatch)) return;
-    const isRechecked = mismatch.kind === 'doubtful' && this.entries.stageOf(mismatch.entry) !== 'fresh';
+    const isRechecked = mismatch.kind === 'doubtful' && this.parts.entries.stageOf(mismatch.entry) !== 'fresh';
     if (!isRechecked && this.extendStreak(mismatch)) this.report(mismatch, 'repeated');
   }
 
@@ -176,11 +174,11 @@ export class Mismatches {
 
   /** Includes the entries that were built from it. */
   private drop({ id, entry }: Mismatch): void {
-    const { node, recent, counters } = this.parts;
-    if (this.entries.peek({ slot: slotOfId(id), method: entry.method }) !== entry) return;
+    const { node, recent, entries, isDistributing } = this.parts;
+    if (entries.peek({ slot: slotOfId(id), method: entry.method }) !== entry) return;
     // With `distribute`, the next miss must not fetch the same value again.
-    if (counters.fetches !== undefined) recent.times.record({ kind: 'key', id }, node.clock.now());
-    ignoreErrors(() => this.entries.drop({ kind: 'key', id }));
+    if (isDistributing) recent.times.record({ kind: 'key', id }, node.clock.now());
+    ignoreErrors(() => entries.drop({ kind: 'key', id }));
   }
 }
 

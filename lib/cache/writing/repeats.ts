@@ -8,31 +8,26 @@ const REPEATS_AT_ONCE = 500;
 export type Repeat = readonly [Invalidation, InvalidateSettings];
 
 /** The invalidations that a transaction or a handler sends again when it ends, each once. */
-export class Repeats {
+export class Repeats extends ChangeSet {
   private readonly byName = new Map<string, Repeat>();
-  private readonly changes = new ChangeSet();
 
   get size(): number {
     return this.byName.size;
   }
 
-  add(invalidation: Invalidation, settings: InvalidateSettings): void {
+  override add(invalidation: Invalidation, settings: InvalidateSettings = {}): void {
     const name = `${invalidation.kind} ${invalidation.id}`;
     if (!this.byName.get(name)?.[1].confirm) this.byName.set(name, [invalidation, settings]);
-    this.changes.add(invalidation);
-  }
-
-  covers(id: string, tags: readonly string[]): boolean {
-    return this.changes.covers(id, tags);
+    super.add(invalidation);
   }
 
   list(): Repeat[] {
     return [...this.byName.values()];
   }
 
-  clear(): void {
+  override clear(): void {
     this.byName.clear();
-    this.changes.clear();
+    super.clear();
   }
 }
 

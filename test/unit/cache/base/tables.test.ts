@@ -42,7 +42,7 @@ describe('a table', () => {
       ['d', 9],
     ])
       table.set(id, { tags: [id, 'all'], bytes });
-    expect([table.evictions, table.bytes, table.countWithTag('all'), table.countWithTag('a')]).toEqual([2, 10, 2, 0]);
+    expect([table.evictions, table.bytes, table.hasTag('all'), table.hasTag('a')]).toEqual([2, 10, true, false]);
     expect([table.drop({ kind: 'tag', id: 'c' }), table.delete('c'), [...table.ids('tag')].sort()]).toEqual([
       1,
       false,
