@@ -15,6 +15,8 @@ type Provider = { readonly [NAME]?: ProviderName; readonly [PROVIDER_ORIGIN]?: P
 /** Returns the identity that a cached method has on an instance. */
 type Identify = (instance: Provider, providers: Providers | undefined) => MethodIdentity;
 
+type Identified = MethodIdentity & { readonly provider: ProviderName; readonly type: Function };
+
 /** The prototypes that declare a cached method. */
 const declaring = new WeakSet<object>();
 
@@ -22,7 +24,9 @@ let lastId = 0;
 
 /** A method that two classes inherit has two identities, since each may read its own table. So has one of two providers. */
 export function declareMethod(prototype: object, name: string | symbol): Identify {
-  const byClass = new WeakMap<object, WeakMap<ProviderName, MethodIdentity>>();
+  const byClass = new WeakMap<object, WeakMap<ProviderName, Identified>>();
+  // Most methods have one identity, whose hits then need no lookup.
+  let last: Identified | undefined;
   // The depth separates an override from the method that it calls through `super`.
   const declaration = `${chainOf(prototype).length}.${String(name)}`;
   Object.defineProperty(prototype, PROVIDER_ORIGIN, { value: undefined, writable: true });
@@ -32,12 +36,17 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
     const provider = origin[NAME] ?? providers?.findName(origin) ?? NO_PROVIDER;
     // A Proxy around the provider may wrap the function that `instance.constructor` returns.
     const type: Function = Object.getPrototypeOf(instance).constructor;
+    if (last?.provider === provider && last.type === type) return last;
     const methods = byClass.getOrInsertComputed(type, () => new WeakMap());
-    return methods.getOrInsertComputed(provider, ({ text, doubt }) => ({
+    const nameOf = (): string => `${provider.text} ${type.name} ${declaration}`;
+    last = methods.getOrInsertComputed(provider, ({ doubt }) => ({
       id: ++lastId,
-      name: `${text} ${type.name} ${declaration}`,
+      name: nameOf(),
       doubt,
+      provider,
+      type,
     }));
+    return last;
   };
 }
 

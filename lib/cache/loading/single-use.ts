@@ -10,7 +10,7 @@ export function isSingleUse(value: unknown): boolean {
   for (const part of parts) {
     if (!isObject(part)) continue;
     if (isConsumedByReading(part)) return true;
-    if (parts.length <= MAX_PARTS) parts.push(...firstPartsOf(part, MAX_PARTS + 1 - parts.length));
+    if (parts.length <= MAX_PARTS) addFirstParts(part, parts);
   }
   return false;
 }
@@ -24,9 +24,11 @@ function isConsumedByReading(object: object): boolean {
   return isStreamableFile || isResponse;
 }
 
-function firstPartsOf(object: object, count: number): unknown[] {
-  if (Array.isArray(object)) return Array.from({ length: Math.min(count, object.length) }, (_, i) => object[i]);
+function addFirstParts(object: object, parts: unknown[]): void {
+  const room = MAX_PARTS + 1 - parts.length;
+  if (Array.isArray(object)) for (let i = 0; i < room && i < object.length; i++) parts.push(object[i]);
   // An instance of a class, such as a database client, may own a socket and still be shared.
-  const names = isPlainObject(object) ? Object.keys(object).slice(0, count) : [];
-  return names.map(name => Object.getOwnPropertyDescriptor(object, name)?.value);
+  else if (isPlainObject(object))
+    for (const name of Object.keys(object).slice(0, room))
+      parts.push(Object.getOwnPropertyDescriptor(object, name)?.value);
 }

@@ -41,14 +41,14 @@ export function installHandlerObservers(): void {
   expectMethods(prototype, 'InterceptorsConsumer', ['intercept']);
   if (!isInstalled) {
     isInstalled = true;
-    const original = withEnclosures(prototype.intercept);
+    const original = prototype.intercept;
     prototype.intercept = function (this: unknown, ...all: Parameters<Intercept>) {
-      const [interceptors, args, , , call] = all;
-      const observer = observers.get(args?.[1] as object);
-      if (observer === undefined) return original.apply(this, all);
+      const observer = observers.get(all[1]?.[1] as object);
+      if (observer === undefined) return enclose(original, this, all);
+      const [interceptors, , , , call] = all;
       return observer.enter(interceptors.length > 0, call, observed => {
         all[4] = observed;
-        return original.apply(this, all);
+        return enclose(original, this, all);
       });
     };
   }
@@ -60,16 +60,10 @@ export function installHandlerObservers(): void {
   expectOfNest(isCalled, 'InterceptorsConsumer.intercept()');
 }
 
-function withEnclosures(intercept: Intercept): Intercept {
-  function enclose(consumer: unknown, all: Parameters<Intercept>, depth: number): ReturnType<Intercept> {
-    const enclosure = enclosures[depth]?.();
-    if (enclosure === undefined) return intercept.apply(consumer, all);
-    const [interceptors, , , , method] = all;
-    const call = new EnclosedCall(enclosure);
-    if (interceptors?.length > 0) all[4] = call.watch(method);
-    return call.run(() => enclose(consumer, all, depth + 1));
-  }
-  return function (this: unknown, ...all: Parameters<Intercept>) {
-    return enclose(this, all, 0);
-  };
+function enclose(intercept: Intercept, consumer: unknown, all: Parameters<Intercept>, depth = 0): Promise<unknown> {
+  if (depth === enclosures.length) return intercept.apply(consumer, all);
+  const call = new EnclosedCall(enclosures[depth]!());
+  const { 0: interceptors, 4: method } = all;
+  if (interceptors?.length > 0) all[4] = call.watch(method);
+  return call.run(() => enclose(intercept, consumer, all, depth + 1));
 }
