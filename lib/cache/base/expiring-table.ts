@@ -7,6 +7,8 @@ const SWEEP_MS = 1_000;
 /** Takes a millisecond or two. Other work runs before the next ones. */
 const ROWS_AT_ONCE = 500;
 
+type Step = 'sweep' | 'releaseDropped';
+
 interface Expiring extends Tagged {
   /** From `releaseTime()`. */
   readonly releaseAt: number;
@@ -112,7 +114,7 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
     this.delete(id);
   }
 
-  protected override idsWithTag(tag: string): string[] {
+  override idsWithTag(tag: string): string[] {
     return super.idsWithTag(tag).filter(id => this.findDroppedTag(id) === undefined);
   }
 
@@ -165,9 +167,6 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
 }
 
 /** Outside the class, so that the timer does not keep a discarded cache and its node in memory. */
-function createTimer<Step extends string>(
-  table: WeakRef<Record<NoInfer<Step>, () => void>>,
-  step: Step,
-): BackgroundTimer {
+function createTimer(table: WeakRef<Record<Step, () => void>>, step: Step): BackgroundTimer {
   return new BackgroundTimer(() => table.deref()?.[step]());
 }

@@ -6,17 +6,7 @@ export class Race {
   state: 'open' | 'won' | 'lost' = 'open';
   /** The key under which its own loads are held weakly. Timers can keep the race for good, but must not keep those. */
   owner: object | undefined;
-  private runningLoaders = 0;
-
-  loaderStarted(): void {
-    this.runningLoaders++;
-    this.owner ??= {};
-  }
-
-  loaderEnded(): void {
-    this.runningLoaders--;
-    if (this.runningLoaders === 0) this.owner = undefined;
-  }
+  runningLoaders = 0;
 }
 
 /** A loader can throw while its other branches still run, as in `Promise.all()`. They get this long to end, ms. */
@@ -28,11 +18,13 @@ export class RacingLoader {
   runsUntil = Infinity;
 
   constructor(readonly race: Race) {
-    race.loaderStarted();
+    race.runningLoaders++;
+    race.owner ??= {};
   }
 
   end(how: 'returned' | 'threw', now: number): void {
     this.runsUntil = how === 'returned' ? -Infinity : now + BRANCHES_MS;
-    this.race.loaderEnded();
+    this.race.runningLoaders--;
+    if (this.race.runningLoaders === 0) this.race.owner = undefined;
   }
 }

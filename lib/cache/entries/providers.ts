@@ -15,8 +15,6 @@ type Provider = { readonly [NAME]?: ProviderName; readonly [PROVIDER_ORIGIN]?: P
 /** Returns the identity that a cached method has on an instance. */
 type Identify = (instance: Provider, providers: Providers | undefined) => MethodIdentity;
 
-type Identified = MethodIdentity & { readonly provider: ProviderName; readonly type: Function };
-
 /** The prototypes that declare a cached method. */
 const declaring = new WeakSet<object>();
 
@@ -24,9 +22,9 @@ let lastId = 0;
 
 /** A method that two classes inherit has two identities, since each may read its own table. So has one of two providers. */
 export function declareMethod(prototype: object, name: string | symbol): Identify {
-  const byClass = new WeakMap<object, WeakMap<ProviderName, Identified>>();
+  const byClass = new WeakMap<object, WeakMap<ProviderName, MethodIdentity>>();
   // Most methods have one identity, whose hits then need no lookup.
-  let last: Identified | undefined;
+  let last: { provider: ProviderName; type: Function; method: MethodIdentity } | undefined;
   // The depth separates an override from the method that it calls through `super`.
   const declaration = `${chainOf(prototype).length}.${String(name)}`;
   Object.defineProperty(prototype, PROVIDER_ORIGIN, { value: undefined, writable: true });
@@ -36,17 +34,15 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
     const provider = origin[NAME] ?? providers?.findName(origin) ?? NO_PROVIDER;
     // A Proxy around the provider may wrap the function that `instance.constructor` returns.
     const type: Function = Object.getPrototypeOf(instance).constructor;
-    if (last?.provider === provider && last.type === type) return last;
-    const methods = byClass.getOrInsertComputed(type, () => new WeakMap());
-    const nameOf = (): string => `${provider.text} ${type.name} ${declaration}`;
-    last = methods.getOrInsertComputed(provider, ({ doubt }) => ({
+    if (last?.provider === provider && last.type === type) return last.method;
+    const create = () => ({
       id: ++lastId,
-      name: nameOf(),
-      doubt,
-      provider,
-      type,
-    }));
-    return last;
+      name: `${provider.text} ${type.name} ${declaration}`,
+      doubt: provider.doubt,
+    });
+    const method = byClass.getOrInsertComputed(type, () => new WeakMap()).getOrInsertComputed(provider, create);
+    last = { provider, type, method };
+    return method;
   };
 }
 
@@ -70,10 +66,8 @@ export class Providers {
   private nameAll(): void {
     for (const [origin, name] of cacheInternalsOf(this.node).listOrigins?.() ?? []) {
       if (!chainOf(origin).some(each => declaring.has(each))) continue;
-      Reflect.defineProperty(origin as Provider, NAME, {
-        value: (origin as Provider)[NAME] ?? name,
-        configurable: true,
-      });
+      const value = (origin as Provider)[NAME] ?? name;
+      Reflect.defineProperty(origin as Provider, NAME, { value, configurable: true });
     }
   }
 }

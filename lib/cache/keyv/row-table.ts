@@ -152,7 +152,7 @@ export class RowTable {
 
   liveRows(tag: string): Row[] {
     const shelves = [this.state, this.expendable];
-    return shelves.flatMap(shelf => shelf.select({ kind: 'tag', id: tag }).map(id => shelf.peek(id)!)).filter(isLive);
+    return shelves.flatMap(shelf => shelf.idsWithTag(tag).map(id => shelf.peek(id)!)).filter(isLive);
   }
 
   *liveIds(): Generator<string> {
@@ -180,7 +180,7 @@ export class RowTable {
     this.clears.set(clear.id, clear);
     for (const shelf of this.shelves) {
       const mayHaveNewer = this.clock.last > clear.stamp;
-      const rows = mayHaveNewer ? shelf.select({ kind: 'tag', id: clear.id }).map(id => shelf.peek(id)!) : [];
+      const rows = mayHaveNewer ? shelf.idsWithTag(clear.id).map(id => shelf.peek(id)!) : [];
       shelf.dropTags([clear.id]);
       for (const row of rows) if (row.stamp >= clear.stamp) shelf.set(row.id, row);
     }

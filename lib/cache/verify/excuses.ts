@@ -41,14 +41,12 @@ export class Excuses {
   /** What the loaders have returned, for the keys whose entries await a recheck. */
   private readonly histories = new LRUCache<string, History>({ max: MAX_HISTORIES });
 
-  constructor(
-    private readonly parts: LoadParts,
-    private readonly commitLagMs: number,
-  ) {}
+  constructor(private readonly parts: LoadParts) {}
 
   /** Takes the loader's value of each check. */
   record({ read, startedAt }: Load, entry: Entry, value: unknown): void {
-    if (this.commitLagMs === 0) return;
+    const { commitLagMs } = this.parts.settings;
+    if (commitLagMs === 0) return;
     if (!awaitsRecheck(entry)) return void this.histories.delete(read.loadId);
     const invalidatedAt = this.invalidatedAt(read.id, entry);
     const sample = { value, at: startedAt };
@@ -56,7 +54,7 @@ export class Excuses {
     this.histories.set(read.loadId, history);
     const { last } = history;
     if (invalidatedAt > history.invalidatedAt) {
-      if (!showsChange(history, last.value)) history.commitDueUntil = history.invalidatedAt + this.commitLagMs;
+      if (!showsChange(history, last.value)) history.commitDueUntil = history.invalidatedAt + commitLagMs;
       history.beforeInvalidation = invalidatedAt - last.at <= RECENT_CHECK_MS ? last : undefined;
       history.invalidatedAt = invalidatedAt;
     }
@@ -76,7 +74,7 @@ export class Excuses {
 
   /** Whether a transaction from before the entry's commit can still be open. Each may take `commitLagMs`. */
   private allowsOldSnapshot({ read, since, startedAt }: Load, entry: Entry): boolean {
-    const { commitLagMs } = this;
+    const { commitLagMs } = this.parts.settings;
     if (commitLagMs === 0 || since.at - entry.loadedAt >= commitLagMs) return false;
     return startedAt - this.invalidatedAt(read.id, entry) < 2 * commitLagMs;
   }

@@ -43,9 +43,11 @@ const { apply } = LoadingCache.prototype;
 
 /** Treats an invalidation as the end of the TTL, as caches with a grace period do. */
 function expireOnly(invalidation) {
-  const entries = this.entries.table.select(invalidation).map(slot => [slot, this.entries.table.peek(slot)]);
+  const { table } = this.entries;
+  const slots = invalidation.kind === 'all' ? [...table.ids('key')] : table.idsWithTag(invalidation.id);
+  const entries = slots.map(slot => [slot, table.peek(slot)]);
   apply.call(this, invalidation);
-  for (const [slot, entry] of entries) this.entries.table.set(slot, { ...entry, freshUntil: performance.now() });
+  for (const [slot, entry] of entries) table.set(slot, { ...entry, freshUntil: performance.now() });
 }
 
 it.each([

@@ -13,7 +13,7 @@ it('expired rows are released a few hundred at a time', () => {
   table.set('700', { tags: [], releaseAt: 2 });
   table.sweep();
   table.sweep();
-  expect(table.select({ kind: 'all' })).toEqual(['700']);
+  expect([...table.ids('key')]).toEqual(['700']);
 });
 
 const MANY = Array.from({ length: 3_500 }, (_, i) => `${i}`);
@@ -50,7 +50,7 @@ it('a table gives up the memory of a burst once it is empty', () => {
   const table = new TaggedTable(Infinity);
   const { rows } = table;
   for (let i = 0; i < 1_000; i++) table.set(`${i}`, { tags: ['t'] });
-  expect(table.drop({ kind: 'tag', id: 't' })).toBe(1_000);
+  expect(table.dropWhere(() => true)).toBe(1_000);
   expect(table.rows === rows).toBe(false);
 });
 

@@ -4,7 +4,7 @@ import { CheckCounts } from '../../../../lib/cache/base/check-counts.js';
 import { findDifference } from '../../../../lib/cache/base/difference.js';
 import { estimateBytes } from '../../../../lib/cache/base/estimate-bytes.js';
 import { ExpiringTable } from '../../../../lib/cache/base/expiring-table.js';
-import { ALL, idOf, outerPathOf } from '../../../../lib/cache/base/invalidation.js';
+import { idOf, outerPathOf } from '../../../../lib/cache/base/invalidation.js';
 import { Race, RacingLoader } from '../../../../lib/cache/base/race.js';
 import { TaggedTable } from '../../../../lib/cache/base/tagged-table.js';
 import { times } from '../cache-lab.js';
@@ -43,12 +43,9 @@ describe('a table', () => {
     ])
       table.set(id, { tags: [id, 'all'], bytes });
     expect([table.evictions, table.bytes, table.hasTag('all'), table.hasTag('a')]).toEqual([2, 10, true, false]);
-    expect([table.drop({ kind: 'tag', id: 'c' }), table.delete('c'), [...table.ids('tag')].sort()]).toEqual([
-      1,
-      false,
-      ['all', 'd'],
-    ]);
-    expect([table.drop(ALL), table.hasTag('all'), table.evictions]).toEqual([1, false, 2]);
+    expect([table.delete('c'), table.delete('c'), [...table.ids('tag')].sort()]).toEqual([true, false, ['all', 'd']]);
+    table.clear();
+    expect([table.size, table.hasTag('all'), table.evictions]).toEqual([0, false, 2]);
   });
 
   it.each([

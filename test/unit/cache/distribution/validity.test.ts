@@ -43,7 +43,7 @@ describe('a fetched value', () => {
     ['its tag was invalidated at the start', false, () => invalidate(1_000, 'own')],
     ['an inner tag was invalidated after the inner load', false, () => invalidate(700, 'inner')],
     ['another tag was invalidated', true, () => invalidate(1_050, 'other')],
-    ['the reader was flushed after the inner load', false, () => [(now = 700), recent.recordFlush()]],
+    ['the reader was flushed after the inner load', false, () => [(now = 700), (recent.completeSince = now)]],
     ['a crash puts the inner load in doubt', false, () => [(now = 800), client.crashes.record()]],
   ])('is accepted if %s: %s', (_, isAccepted, act) => {
     act();

@@ -200,7 +200,7 @@ describe('with a commitLagMs of 5 s, a difference', () => {
   beforeEach(() => {
     onTestFinished(() => void delete performance.now);
     parts = createParts({ commitLagMs: 5_000 });
-    excuses = new Excuses(parts, 5_000);
+    excuses = new Excuses(parts);
     invalidateAt(10_000);
   });
   const TRUSTED = { trustedUntil: Infinity };
