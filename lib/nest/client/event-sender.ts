@@ -1,4 +1,3 @@
-import type { ProducerSerializer } from '@nestjs/microservices';
 import { AsyncSubject, type Observable, of } from 'rxjs';
 import { GwyhClosedError } from '../../runtime/index.js';
 import {
@@ -8,21 +7,19 @@ import {
   type ServiceTarget,
 } from '../../runtime/internal.js';
 import { cutForLog, describeValue, isPromise, type Log, ThrottledWarning } from '../../shared/index.js';
-import { type EventMetadata, isRouted } from '../codec/event-codec.js';
+import { isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { isEndingBySigterm } from '../shutdown/unhandled-sigterm.js';
-import { GwyhRecord } from './gwyh.record.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
-import { withOrderingKey } from '../codec/ordering-key-header.js';
-import { keyOf, mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
+import { type Message, type MessageEncoder, openRecord, type Packet } from './message-encoder.js';
 
 interface EmitOptions extends NodeEmitOptions {
   readonly target?: ServiceTarget;
 }
 
 /** Lets the node ask whether anybody has subscribed to an emit. */
-export class Caller {
+class Caller {
   outcome: { readonly observed: boolean } | undefined;
   readonly isObserved = (): boolean => this.outcome?.observed === true;
 }
@@ -42,62 +39,55 @@ export class EventSender {
   constructor(
     private readonly connection: ClientConnection,
     private readonly encoder: MessageEncoder,
+    private readonly applyHook: (packet: Packet) => void,
     logger: Log,
   ) {
     this.lost = new ThrottledWarning(logger, 'GWYH_EVENT_NOT_SENT', 'error');
   }
 
-  /** Undefined once the node has joined, since its events then no longer depend on their subscribers. */
-  createCaller(): Caller | undefined {
-    return this.connection.isPastFirstJoin ? undefined : new Caller();
-  }
-
-  /** Counts an emit, and returns its Observable. */
-  observe<TResult>(pattern: unknown, sending: Promise<void>, caller?: Caller): Observable<TResult> {
-    if (sending !== ACCEPTED && sending !== this.shared?.sending) return this.follow<TResult>(pattern, sending, caller);
+  /** Never throws. */
+  emit(pattern: unknown, data: unknown, target?: ServiceTarget): Observable<unknown> {
+    // Once the node has joined, its events no longer depend on their subscribers.
+    const caller = this.connection.isPastFirstJoin ? undefined : new Caller();
+    let sending: Promise<void>;
+    try {
+      sending = this.dispatch(pattern, data, target, caller);
+    } catch (error) {
+      sending = Promise.reject(error);
+    }
+    if (sending !== ACCEPTED && sending !== this.shared?.sending) return this.follow(pattern, sending, caller);
     this.counters.emitsAccepted++;
-    return (sending === ACCEPTED ? ACCEPTED_EMIT : this.shared!.result) as Observable<TResult>;
+    return sending === ACCEPTED ? ACCEPTED_EMIT : this.shared!.result;
   }
 
   /** Encodes and sends synchronously where possible, and returns {@link ACCEPTED} in that case. */
-  send(
-    pattern: unknown,
-    data: unknown,
-    hookMetadata: EventMetadata | undefined,
-    target?: ServiceTarget,
-    caller?: Caller,
-  ): Promise<void> {
-    const record = data instanceof GwyhRecord ? data : undefined;
-    const plainData: unknown = record === undefined ? data : record.data;
-    const metadata = mergeMetadata(hookMetadata, record?.headers);
-    const zones = record?.zones;
-    const key = keyOf(record);
+  send(packet: Packet, target?: ServiceTarget, caller?: Caller): Promise<void> {
+    const { encoder } = this;
+    const message = openRecord(packet);
+    const { zones } = message;
     const options = (target ?? zones ?? caller) && { zones, target, isObserved: caller?.isObserved };
-    const { serializer } = this.encoder;
-    if (serializer !== undefined) {
-      return this.serialize(serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, key, options);
-    }
-    const route = this.encoder.routeOf(pattern, 'emit');
-    return this.transmit(route, this.encoder.encode(route, plainData, withOrderingKey(metadata, key)), options);
+    if (encoder.serializer !== undefined) return this.serialize(message, options);
+    const route = encoder.routeOf(message.pattern, 'emit');
+    return this.transmit(route, route, encoder.encode(route, message, message.key, 'emit'), options);
+  }
+
+  /** An interceptor replaces it, which keeps `emit()` free of a check. */
+  dispatch(pattern: unknown, data: unknown, target?: ServiceTarget, caller?: Caller): Promise<void> {
+    const packet = { pattern, data };
+    this.applyHook(packet);
+    return this.send(packet, target, caller);
   }
 
   /** Separate from `send`, where the closure would allocate a context for every event. */
-  private serialize(
-    serializer: ProducerSerializer,
-    plain: Packet,
-    key: string | undefined,
-    options: EmitOptions | undefined,
-  ): Promise<void> {
+  private serialize(message: Message, options: EmitOptions | undefined): Promise<void> {
+    const { encoder } = this;
     // As for requests, a serializer does not affect routing to queue groups.
-    const route = String(this.encoder.normalizePattern(plain.pattern));
-    const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
-    const transmit = ({ pattern, data, metadata }: Packet) =>
-      this.transmit(
-        route,
-        this.encoder.encode(pattern, data, withOrderingKey(metadata, key)),
-        options,
-        this.encoder.routeOf(pattern, 'emit'),
-      );
+    const route = String(encoder.normalizePattern(message.pattern));
+    const serialized = encoder.serialize(message);
+    const transmit = (packet: Packet): Promise<void> => {
+      const encodedRoute = encoder.routeOf(packet.pattern, 'emit');
+      return this.transmit(route, encodedRoute, encoder.encode(encodedRoute, packet, message.key, 'emit'), options);
+    };
     if (!isPromise(serialized)) return transmit(serialized);
     const serializing = Promise.resolve(serialized);
     const sending = serializing.then(transmit);
@@ -106,13 +96,13 @@ export class EventSender {
   }
 
   /** Reports the outcome of an emit that was not accepted synchronously. */
-  private follow<TResult>(pattern: unknown, sending: Promise<void>, caller: Caller | undefined): Observable<TResult> {
-    const outcome = new AsyncSubject<TResult>();
+  private follow(pattern: unknown, sending: Promise<void>, caller: Caller | undefined): Observable<unknown> {
+    const outcome = new AsyncSubject<void>();
     if (caller !== undefined) caller.outcome = outcome;
     sending.then(
       () => {
         this.counters.emitsAccepted++;
-        outcome.next(undefined as TResult);
+        outcome.next();
         outcome.complete();
       },
       error => {
@@ -127,15 +117,10 @@ export class EventSender {
     return result;
   }
 
-  private transmit(
-    route: string,
-    payload: Uint8Array,
-    options: EmitOptions | undefined,
-    encodedRoute = route,
-  ): Promise<void> {
+  private transmit(route: string, encodedRoute: string, payload: Uint8Array, options?: EmitOptions): Promise<void> {
     const { connection } = this;
     if (!connection.isConnected && connection.node.isRunning) connection.markConnected();
-    if (connection.isConnected && this.waiting === 0) return this.emit(route, payload, options, encodedRoute);
+    if (connection.isConnected && this.waiting === 0) return this.pass(route, encodedRoute, payload, options);
     this.waiting++;
     const copy = payload.slice();
     const connecting = connection.connect();
@@ -144,18 +129,13 @@ export class EventSender {
     };
     connecting.then(stopWaiting, stopWaiting);
     connection.preparing.track(connecting);
-    return connecting.then(() => this.emit(route, copy, options, encodedRoute));
+    return connecting.then(() => this.pass(route, encodedRoute, copy, options));
   }
 
-  private emit(
-    route: string,
-    payload: Uint8Array,
-    options: EmitOptions | undefined,
-    encodedRoute: string,
-  ): Promise<void> {
-    if (options?.target !== undefined)
-      return this.connection.internals.emitToService(options.target, route, payload, options);
-    return this.connection.internals.emitEvent(route, payload, options, isRouted(payload, 0), encodedRoute);
+  private pass(route: string, encodedRoute: string, payload: Uint8Array, options?: EmitOptions): Promise<void> {
+    const { internals } = this.connection;
+    if (options?.target !== undefined) return internals.emitToService(options.target, route, payload, options);
+    return internals.emitEvent(route, payload, options, isRouted(payload, 0), encodedRoute);
   }
 
   /** The node counts only the events that it has taken. */

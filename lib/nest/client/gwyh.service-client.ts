@@ -5,7 +5,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import { isSequence } from '../../shared/index.js';
 import type { GwyhEvents, GwyhStatus } from '../monitoring/gwyh.events.js';
 import { GwyhRecord } from './gwyh.record.js';
-import { mergeMetadata, type Packet } from './message-encoder.js';
+import { applyDispatchHook, mergeMetadata, type Packet } from './message-encoder.js';
 import type { DataArgument, RequestArguments, ResponseOf } from './message-maps.js';
 import type { GwyhMemberResult, GwyhSendAllOptions, GwyhSendOptions } from './request-calls.js';
 
@@ -136,10 +136,10 @@ export class GwyhServiceClient<Events = unknown, Requests = unknown> extends Cli
     return { ...options, timeoutMs: options?.timeoutMs ?? this.target.timeoutMs, service: this.target.service };
   }
 
-  /** Runs this client's own dispatch hook, which exists from Nest 12 on. */
+  /** Runs this client's own dispatch hook. */
   private applyHook(pattern: unknown, data: unknown): [pattern: unknown, data: unknown] {
     const packet: Packet = { pattern, data };
-    (this as unknown as { onDispatchHook?: (packet: Packet) => void }).onDispatchHook?.(packet);
+    applyDispatchHook(this, packet);
     if (packet.metadata === undefined) return [packet.pattern, packet.data];
     const record = packet.data instanceof GwyhRecord ? packet.data : new GwyhRecord(packet.data);
     const headers = mergeMetadata(packet.metadata, record.headers);

@@ -13,6 +13,8 @@ import { isErrorReply, NAMESPACE } from '../codec/request-codec.js';
 /** Nest 12's packet; on Nest 11 metadata comes from records alone. */
 export type Packet = ReadPacket & { metadata?: EventMetadata };
 
+export type Message = Packet & Pick<GwyhRecord, 'zones'> & { readonly key: string | undefined };
+
 /** Estimated memory of the subscription that waits for a reply, with an operator or two. */
 const CALL_OVERHEAD_BYTES = 2_048;
 
@@ -28,14 +30,14 @@ export class MessageEncoder {
   ) {}
 
   /** The bytes are valid until the next call. */
-  encode(
-    pattern: unknown,
-    data: unknown,
-    metadata: EventMetadata | undefined,
-    action: 'emit' | 'send' = 'emit',
-  ): Uint8Array {
-    const route = this.routeOf(pattern, action);
-    return this.payloads.encodeMessage(route, data, metadata, this.connection.node.maxMessageBytes, action);
+  encode(route: string, { data, metadata }: Packet, key: string | undefined, action: 'emit' | 'send'): Uint8Array {
+    const { maxMessageBytes } = this.connection.node;
+    return this.payloads.encodeMessage(route, data, withOrderingKey(metadata, key), maxMessageBytes, action);
+  }
+
+  serialize({ pattern, data, metadata }: Packet): Packet | Promise<Packet> {
+    const plain = { pattern, data, ...(metadata && { metadata }) };
+    return (this.serializer?.serialize(plain) ?? plain) as Packet | Promise<Packet>;
   }
 
   routeOf(pattern: unknown, action: 'emit' | 'send'): string {
@@ -49,31 +51,26 @@ export class MessageEncoder {
   encodeRequest(packet: RequestPacket): EncodedRequest | Promise<EncodedRequest> {
     const { node } = this.connection;
     const name = this.routeOf(packet.pattern, 'send');
-    const record = packet.data instanceof GwyhRecord ? packet.data : undefined;
-    const data: unknown = record === undefined ? packet.data : record.data;
-    const metadata = mergeMetadata(packet.metadata, record?.headers);
-    const key = keyOf(record);
+    const message = openRecord(packet);
     const options = {
       ...packet.options,
-      key,
+      key: message.key,
       namespace: NAMESPACE,
-      zones: packet.options?.zones ?? record?.zones,
+      zones: packet.options?.zones ?? message.zones,
       isFailure: isErrorReply,
       overheadBytes: CALL_OVERHEAD_BYTES,
     };
-    if (this.connection.isConnected && this.serializer === undefined) {
-      return { node, name, options, payload: this.encode(name, data, withOrderingKey(metadata, key), 'send') };
-    }
-    const plain = { pattern: packet.pattern, data, ...(metadata && { metadata }) };
-    return this.serializeAndConnect(plain, key).then(payload => ({ node, name, options, payload }));
+    if (this.connection.isConnected && this.serializer === undefined)
+      return { node, name, options, payload: this.encode(name, message, message.key, 'send') };
+    return this.serializeAndConnect(message).then(payload => ({ node, name, options, payload }));
   }
 
-  private async serializeAndConnect(plain: Packet, key: string | undefined): Promise<Uint8Array> {
+  private async serializeAndConnect(message: Message): Promise<Uint8Array> {
     this.connection.preparing.begin();
     try {
-      const serialized = (this.serializer?.serialize(plain) ?? plain) as Packet | Promise<Packet>;
-      const { pattern, data, metadata } = isPromise(serialized) ? await serialized : serialized;
-      const payload = this.encode(pattern, data, withOrderingKey(metadata, key), 'send').slice();
+      const serialized = this.serialize(message);
+      const packet = isPromise(serialized) ? await serialized : serialized;
+      const payload = this.encode(this.routeOf(packet.pattern, 'send'), packet, message.key, 'send').slice();
       if (!this.connection.isConnected) await this.connection.connect();
       return payload;
     } finally {
@@ -82,9 +79,16 @@ export class MessageEncoder {
   }
 }
 
-/** Throws a GwyhOptionsError for an invalid key. */
-export function keyOf(record: GwyhRecord | undefined): string | undefined {
-  return record?.orderingKey === undefined ? undefined : parseOrderingKey(record.orderingKey);
+/** The hook is part of ClientProxy from Nest 12 on. */
+export function applyDispatchHook(client: object, packet: Packet): void {
+  (client as { onDispatchHook?: (packet: Packet) => void }).onDispatchHook?.(packet);
+}
+
+/** Takes a `GwyhRecord` apart, if the data is one. Throws a GwyhOptionsError for an invalid key. */
+export function openRecord({ pattern, data, metadata }: Packet): Message {
+  if (!(data instanceof GwyhRecord)) return { pattern, data, metadata, key: undefined, zones: undefined };
+  const key = data.orderingKey === undefined ? undefined : parseOrderingKey(data.orderingKey);
+  return { pattern, data: data.data, metadata: mergeMetadata(metadata, data.headers), key, zones: data.zones };
 }
 
 export function mergeMetadata(

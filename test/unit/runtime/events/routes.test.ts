@@ -21,6 +21,8 @@ function receiversOf(...event) {
   return [...listeners, ...groups.map(({ group }) => group), ...(isForSelf ? ['self'] : [])];
 }
 
+const inAnyZones = () => [receiversOf('b'), receiversOf('b', ['eu'])];
+const isKept = pattern => routeOf(pattern) === routeOf(pattern);
 const addListener = () => lab.add({ names: ['b'] }, { host: 'listener' });
 const joinGroup = () => lab.ownGroups.join([{ group: 'g', pattern: 'b', wildcards: false, attempts: 1 }], () => true);
 
@@ -34,7 +36,6 @@ describe('the next event of a pattern', () => {
     ['an absent group that a member has named', () => lab.delivery.groups.learnVacancies([VACANCY], lab.time), ['g']],
   ])('reaches %s', (_, change, receivers) => {
     const member = lab.add();
-    const inAnyZones = () => [receiversOf('b'), receiversOf('b', ['eu'])];
     expect(inAnyZones()).toEqual([[], []]);
     change(member);
     expect(inAnyZones()).toEqual([receivers, receivers]);
@@ -92,7 +93,6 @@ it('events of one pattern have a route for each set of zones, and for each patte
 });
 
 it('routes are kept, but neither those of long patterns nor any number of them', () => {
-  const isKept = pattern => routeOf(pattern) === routeOf(pattern);
   expect([isKept('a'), isKept('x'.repeat(2_000))]).toEqual([true, false]);
   times(2_000, i => routeOf(`order.${i}`));
   expect([isKept('a'), isKept('b')]).toEqual([true, false]);
