@@ -19,16 +19,16 @@ export const STOP_SLOWING_MS = 5_000;
 const MAX_ORIGINS = 4_096;
 
 /** What one origin has in the backlog. */
-interface Share {
+class Share {
   /** Its waiting events, by queue. A queue stays listed while it is empty. */
-  readonly events: Map<HandlerQueue, number>;
-  readonly queuedAt: Map<HandlerQueue, number>;
-  waitingEvents: number;
-  waitingSegments: number;
+  readonly events = new Map<HandlerQueue, number>();
+  readonly queuedAt = new Map<HandlerQueue, number>();
+  waitingEvents = 0;
+  waitingSegments = 0;
   /** The size of the event that was queued last. */
-  eventBytes: number;
-  waitedAt: number;
-  isSlowed: boolean;
+  eventBytes = 1;
+  waitedAt = 0;
+  isSlowed = false;
 }
 
 /** Works out how many more events each origin may send without overfilling the backlog. */
@@ -113,16 +113,7 @@ export class BacklogShares {
 
   private open(origin: NodeId): Share | undefined {
     if (this.shares.size >= MAX_ORIGINS) return undefined;
-    const share: Share = {
-      events: new Map(),
-      waitingEvents: 0,
-      waitingSegments: 0,
-      queuedAt: new Map(),
-      eventBytes: 1,
-      waitedAt: 0,
-      isSlowed: false,
-    };
-    return put(this.shares, origin, share);
+    return put(this.shares, origin, new Share());
   }
 }
 

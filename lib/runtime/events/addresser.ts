@@ -5,6 +5,7 @@ import { MAX_PATTERN_LENGTH, Topic } from '../delivery/log/topic.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import type { Destination } from '../groups/base/known-groups.js';
 import type { GroupEmitter } from '../groups/group-emitter.js';
+import type { EventRoom } from '../groups/owner/event-room.js';
 import { channelIdOf, channelOf } from '../messaging/channels/channel.js';
 import type { MessageKind } from '../messaging/pump/send-barrier.js';
 import type { Meter } from '../monitoring/statistics/meter.js';
@@ -18,7 +19,7 @@ const PROBE_LANE = channelIdOf(PROBE_CHANNEL);
 export type Zones = readonly string[] | undefined;
 
 /** Who gets the events of one pattern in some zones, or a lane's broadcasts. `Emitter.emit()` describes its arguments. */
-export interface Route extends Addressing {
+export interface EmitRoute extends Addressing {
   readonly zones: Zones;
   readonly pattern: string | undefined;
   readonly routedAs: string | undefined;
@@ -37,7 +38,7 @@ export interface Route extends Addressing {
 
 /** An event of this node. */
 export interface OwnEvent {
-  readonly route: Route;
+  readonly route: EmitRoute;
   readonly payload: Uint8Array;
   readonly isGossiped: boolean;
   /** When it was emitted, monotonic ms. */
@@ -53,14 +54,15 @@ type AddresserParts = Pick<
 export class Addresser {
   readonly requestPatterns: RequestPatterns;
   private readonly copies: CopyAllowance;
-  private readonly byPattern = new LookupCache<string | undefined, Route>();
+  private readonly byPattern = new LookupCache<string | undefined, EmitRoute>();
   /** The routes of channels, and those with zones or a changed pattern. */
-  private readonly others = new LookupCache<string | undefined, Route>();
+  private readonly others = new LookupCache<string | undefined, EmitRoute>();
 
   constructor(
     private readonly parts: AddresserParts,
     private readonly audiences: Audiences,
     private readonly groups: GroupEmitter,
+    private readonly room: EventRoom,
   ) {
     this.requestPatterns = new RequestPatterns(parts);
     this.copies = new CopyAllowance(parts.engine);
@@ -94,20 +96,20 @@ export class Addresser {
     return !isWanted || joinState.isOnlyInstance(engine) ? requestOnlyError(pattern) : undefined;
   }
 
-  private isHeard({ audience }: Route): boolean {
+  private isHeard({ audience }: EmitRoute): boolean {
     return audience.isWanted && this.parts.engine.hasHadLink;
   }
 
-  private throwIfRefused(route: Route, payload: Uint8Array): void {
+  private throwIfRefused(route: EmitRoute, payload: Uint8Array): void {
     const { pattern, routedAs, groups, isForSelf, audience } = route;
     if (pattern === undefined) return;
     if (routedAs === undefined) return this.groups.throwIfUnrouted(pattern, payload);
-    if (groups.length > 0) return this.groups.throwIfFull(groups, payload, isForSelf || audience.isWanted);
+    if (groups.length > 0) return this.room.throwIfFull(groups, payload, isForSelf || audience.isWanted);
     const error = this.isHeard(route) ? undefined : this.findRequestOnlyError(pattern, routedAs);
     if (error !== undefined) throw error;
   }
 
-  private findRoute(zones: Zones, pattern: string | undefined, routedAs: string | undefined, now: number): Route {
+  private findRoute(zones: Zones, pattern: string | undefined, routedAs: string | undefined, now: number): EmitRoute {
     let routes = this.byPattern;
     let key = pattern;
     if (zones !== undefined || routedAs !== pattern) {
@@ -120,7 +122,7 @@ export class Addresser {
     return now < route.expiresAt && (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
   }
 
-  private createRoute(zones: Zones, pattern: string | undefined, routedAs: string | undefined, now: number): Route {
+  private createRoute(zones: Zones, pattern: string | undefined, routedAs: string | undefined, now: number): EmitRoute {
     const { audiences } = this;
     const channel = channelOf(zones);
     const topic = channel === undefined ? new Topic(APPLICATION_LANE, routedAs, zones) : new Topic(channel);

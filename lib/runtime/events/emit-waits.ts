@@ -4,14 +4,14 @@ import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import { afterBoth, type Pacer } from '../delivery/pacing/pacer.js';
 import type { GroupSender } from '../groups/owner/group-sender.js';
 import { QUIET_MS, SMALL_BYTES } from '../messaging/pump/engine-pump.js';
-import type { OwnEvent, Route } from './addresser.js';
+import type { OwnEvent, EmitRoute } from './addresser.js';
 import type { OwnBacklog } from './own-backlog.js';
 
 /** In a burst of small events, the pacer is asked for the first, and then once in so many. */
 const CHECKED_EVENTS = 16;
 
 /** An event from the time of the node's first join, which neither a handler nor a group of this node has taken. */
-export interface EarlyEvent extends Pick<Route, 'routedAs' | 'zones'> {
+export interface EarlyEvent extends Pick<EmitRoute, 'routedAs' | 'zones'> {
   readonly pattern: string;
   /** Its last sequence in gossip, and its sequence for queue groups. */
   readonly sequence: number;
@@ -70,7 +70,7 @@ export class EmitWaits {
     return wait;
   }
 
-  private forJoin(route: Route, isObserved: (() => boolean) | undefined): Promise<void> | undefined {
+  private forJoin(route: EmitRoute, isObserved: (() => boolean) | undefined): Promise<void> | undefined {
     const { groupPattern: pattern, routedAs, zones } = route;
     const mayFail = isObserved !== undefined && pattern !== undefined && !route.isForSelf && route.groups.length === 0;
     const sequences = { sequence: this.parts.engine.lastSequence, groupSequence: this.direct.log.groupSequence };

@@ -1,7 +1,7 @@
 import { Fifo } from '../../engine/index.js';
 import { NEST_NAMESPACE } from '../../shared/index.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
-import type { Route, Zones } from './addresser.js';
+import type { EmitRoute, Zones } from './addresser.js';
 import type { GroupEmitter } from '../groups/group-emitter.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 
@@ -36,7 +36,7 @@ export class UnheardEvents {
   ) {}
 
   /** Call for an event that neither a member nor a group wants. */
-  countUnwanted(route: Route): void {
+  countUnwanted(route: EmitRoute): void {
     const { engine, interest, joinState, unhandled, undelivered, directory } = this.parts;
     const { topic, groupPattern, routedAs } = route;
     if (!engine.hasLink) {
@@ -52,7 +52,7 @@ export class UnheardEvents {
   }
 
   /** Whether the event has its effect on this node. A channel's user, such as the cache, applies its own messages. */
-  hasOwnListener({ topic: { lane }, routedAs, isForSelf }: Route): boolean {
+  hasOwnListener({ topic: { lane }, routedAs, isForSelf }: EmitRoute): boolean {
     const { settings, interest } = this.parts;
     // A key suggests other machines, so this may be a script that was not given their addresses.
     const lacksPeers = settings.keys !== undefined && settings.isPeersDefault;

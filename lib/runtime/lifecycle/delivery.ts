@@ -102,7 +102,7 @@ export class Delivery {
     this.ownBacklog = new OwnBacklog(parts, pacer, replicas);
     this.unheard = new UnheardEvents(parts, this.groups);
     this.emitter = new Emitter(
-      new Addresser(parts, sender.audiences, this.groups),
+      new Addresser(parts, sender.audiences, this.groups, room),
       new EmitSender(parts, sender, this.gossip, this.groups, this.ownBacklog, this.unheard),
       new EmitWaits(parts, pacer, sender, this.gossip, this.ownBacklog, joinWait),
     );

@@ -40,7 +40,7 @@ export class MissedNotifier {
   /** The channels that the pending notification concerns, and the one being raised. Undefined stands for all. */
   private pendingChannels = new Set<MissedEvent['channel']>();
   private raisedChannels = new Set<MissedEvent['channel']>();
-  private readonly logs: Partial<Record<MissedReason, Coalescer<MissedInfo>>> = {};
+  private readonly logs = new Map<MissedReason, Coalescer<MissedInfo>>();
   /** False if the pending notification is only for a late join, which has its own log line. */
   private needsLog = false;
   /** Whether the pending notification is for events that will never arrive. */
@@ -58,8 +58,7 @@ export class MissedNotifier {
       this.raised++;
       this.raisedChannels = this.pendingChannels;
       this.pendingChannels = new Set();
-      const log = this.logs[info.reason] ?? new Coalescer(clock, logOptions);
-      this.logs[info.reason] = log;
+      const log = this.logs.getOrInsertComputed(info.reason, () => new Coalescer(clock, logOptions));
       if (this.needsLog) log.add(info);
       this.needsLog = false;
       if (this.hasGap) scheduler.afterWaiting(() => this.repeat(info), '');
@@ -124,7 +123,7 @@ export class MissedNotifier {
   /** Raises and logs what is pending now. */
   reportPending(): void {
     this.raise();
-    for (const log of Object.values(this.logs)) log.reportPending();
+    for (const log of this.logs.values()) log.reportPending();
   }
 }
 

@@ -222,23 +222,22 @@ export class OffloadSocket implements DatagramSocket {
 
   private readonly handleEvents = (status: number): void => {
     this.input.isReadDue = false;
-    const wasBlocked = this.queue.length > 0;
-    if (wasBlocked) this.sendPending();
-    if (this.isClosed) return;
-    // libuv stops polling a socket with a pending error.
-    if (status < 0 || (wasBlocked && this.queue.length === 0)) {
-      this.poll.start(this.queue.length > 0 ? WRITABLE_TOO : READABLE, this.onPoll);
-    }
-    if (status < 0) this.read(c.MSG_ERRQUEUE, this.deliverError);
+    if (status < 0 || this.queue.length > 0) this.recover(status < 0);
     this.read(0, this.deliver);
   };
 
-  private sendPending(): void {
+  /** Sends what has waited for room, and reads the pending errors. */
+  private recover(hasError: boolean): void {
     for (let run = this.queue.peek(); run !== undefined; run = this.queue.peek()) {
-      if (!this.transmit(run.to, run.bytes, run.segmentBytes) || this.isClosed) return;
+      if (!this.transmit(run.to, run.bytes, run.segmentBytes) || this.isClosed) break;
       this.queue.shift();
       this.queuedBytes -= run.bytes.length;
     }
+    if (this.isClosed) return;
+    const isBlocked = this.queue.length > 0;
+    // libuv stops polling a socket with a pending error.
+    if (hasError || !isBlocked) this.poll.start(isBlocked ? WRITABLE_TOO : READABLE, this.onPoll);
+    if (hasError) this.read(c.MSG_ERRQUEUE, this.deliverError);
   }
 
   /** A failure needs no handling: it is a pending ICMP error or an empty socket, and polling is level-triggered. */

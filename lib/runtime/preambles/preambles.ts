@@ -28,7 +28,7 @@ export class Preambles {
   beforeMessage: BeforeMessage | undefined = undefined;
   /** Whether any such channel is open. */
   isInUse = false;
-  private readonly channels: AheadChannel[] = [];
+  private channels: readonly AheadChannel[] = [];
   private readonly byId = new Map<string, AheadChannel>();
   private readonly overheard = new OverheardMessages();
 
@@ -50,13 +50,11 @@ export class Preambles {
   }
 
   open(channelId: string, onMissed: ((info: MissedInfo) => void) | undefined): void {
-    if (!this.has(channelId)) {
-      const channel = new AheadChannel(channelId, this.settings.network, this.listeners, this.missed);
-      this.isInUse = true;
-      this.channels.push(channel);
-      this.byId.set(channelId, channel);
-    }
-    if (onMissed !== undefined) this.channelOf(channelId)!.missed.add(onMissed);
+    const create = (): AheadChannel => new AheadChannel(channelId, this.settings.network, this.listeners, this.missed);
+    const channel = this.byId.getOrInsertComputed(channelId, create);
+    this.channels = [...this.byId.values()];
+    this.isInUse = true;
+    if (onMissed !== undefined) channel.missed.add(onMissed);
   }
 
   /** Lets an open channel await late messages. Other nodes are assumed to do the same, so they get shorter preambles. */

@@ -10,9 +10,15 @@ const PROBE_MS = 200;
 
 /** The attempts of requests. An attempt's id is also its lane, and an idempotent request can have two attempts. */
 export class RequestAttempts extends Attempts<Call, Pick<RequestParts, 'engine' | 'messenger'> & AttemptsParts> {
-  /** Called at intervals while a silent or swamped member has attempts that may be repeated. */
-  onSilent: ((id: NodeId, now: number) => void) | undefined;
   private readonly probeTimer = new Timer(now => this.probe(now));
+
+  /** @param onSilent called at intervals while a silent or swamped member has attempts that may be repeated. */
+  constructor(
+    parts: RequestAttempts['parts'],
+    private readonly onSilent: (id: NodeId, now: number) => void,
+  ) {
+    super(parts);
+  }
 
   /** Sends the request. It is the call's hedge if the call has an attempt already. */
   override begin(call: Call, target: Target, now: number): Attempt {
@@ -63,7 +69,7 @@ export class RequestAttempts extends Attempts<Call, Pick<RequestParts, 'engine' 
     members.delete(messenger.self.id);
     for (const id of members) {
       if (reachability.pathOf(id) === 'responsive' && !engine.pressure.isSwamped(id, now)) messenger.probe(id);
-      else this.onSilent?.(id, now);
+      else this.onSilent(id, now);
     }
     if (members.size > 0) this.parts.scheduler.after(this.probeTimer, PROBE_MS);
   }

@@ -103,10 +103,10 @@ export class TimeSlice {
   /** Call right before a handler. */
   beforeHandler(cost: HandlerCost, isInputUrgent = false): void {
     if (this.batch.length === 0) {
-      const batchMs = isInputUrgent ? SHORT_BATCH_MS : BATCH_MS;
       this.batchStartedAt = this.clock.now();
-      const isAfterPause = this.batchStartedAt - this.activeAt >= PAUSE_MS;
-      this.batchLimitMs = this.expectedMs + (isAfterPause ? 0 : batchMs);
+      this.batchLimitMs = this.expectedMs;
+      if (this.batchStartedAt - this.activeAt < PAUSE_MS)
+        this.batchLimitMs += isInputUrgent ? SHORT_BATCH_MS : BATCH_MS;
     }
     if (!cost.isMeasured) this.batchLimitMs = 0;
     this.batch.push(cost);

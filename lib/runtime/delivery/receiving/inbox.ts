@@ -163,17 +163,16 @@ export class Inbox {
     const { payloads } = message;
     const batch = { message, arrival, emittedAt: now - message.ageMs, bytes: payloads.length + HELD_BYTES };
     const lost = message.previous - Math.max(this.received, this.givenUp);
-    if (lost > 0) {
-      // Held events may follow the lost ones, so the report cannot wait for the batch's turn.
-      this.reportMissed('lost', lost);
-      this.isMissedDue = true;
-    }
     if (message.last > this.received && !(message.flags & (Flag.farewell | Flag.tooLarge))) this.kept.add(batch);
     // If the emitter fails, the summary may be due while this batch is still held.
     if (message.count > 0) this.kept.recordArrival(message.topic, message.last, batch.emittedAt);
     this.received = Math.max(this.received, message.last);
-    if (lost > 0) this.publishGap('given_up', 'lost');
-    else if (this.isGapPublished && !this.lacksEvents) this.publishGap('closed');
+    if (lost > 0) {
+      // Held events may follow the lost ones, so the report cannot wait for the batch's turn.
+      this.reportMissed('lost', lost);
+      this.isMissedDue = true;
+      this.publishGap('given_up', 'lost');
+    } else if (this.isGapPublished && !this.lacksEvents) this.publishGap('closed');
     if (this.heldBytes === 0 && this.isDue(message)) return this.deliverBatch(batch);
     this.heldBatches.push({ ...batch, message: { ...message, payloads: new Uint8Array(payloads) } });
     this.heldBytes += payloads.length + HELD_BYTES;
@@ -278,10 +277,8 @@ export class Inbox {
     const { flags, topic, last, after, passes = after, count, payloads } = message;
     const { counters } = parts.engine;
     const isOrdered = parts.isOrdered(lane);
-    if (last > this.delivered) {
-      this.deliveries++;
-      this.delivered = last;
-    }
+    if (last > this.delivered) this.deliveries++;
+    this.delivered = Math.max(this.delivered, last);
     this.isMissedDue ||= after > Math.max(this.gossipDelivered, this.gossipOvertaken);
     if (isOrdered) this.gossipOvertaken = Math.max(this.gossipOvertaken, after);
     if (count === 0) return;

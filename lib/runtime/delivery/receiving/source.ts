@@ -133,7 +133,7 @@ export class Source {
     if (flags & Flag.late) return this.receiveWarning(message);
     inbox.isEmitterIdle = isPoll && !(flags & Flag.more);
     if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
-    reports.way = isByNotice ? 'notice' : 'unicast';
+    reports.isByNotice = isByNotice;
     if (flags & Flag.behind) this.host.parts.leftBehind.leftBehind(inbox.id);
     switch (this.continuityOf(message, epoch)) {
       case 'next':
@@ -171,7 +171,7 @@ export class Source {
     this.beginWait(this.readPositions(positions, false));
     // A repeated greeting is answered at once.
     this.greeting = { knownEpoch, clockOffset: sentAt - now, after: this.greeting === undefined ? after : 0 };
-    this.reports.way = isByNotice ? 'notice' : 'unicast';
+    this.reports.isByNotice = isByNotice;
     this.inbox.isOpen ||= isByNotice;
     this.update();
   }

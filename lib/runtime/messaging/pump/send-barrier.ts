@@ -56,7 +56,7 @@ export class SendBarrier {
     // A caller that resumed together with a loop would count as part of it.
     const isBesideLoop = !isLoop && accepted === this.pause?.wait && this.pause.sends >= LOOP_SENDS;
     if (accepted !== ACCEPTED && !isBesideLoop) return this.resumeAfter(accepted);
-    if (!this.host.hasUnsent()) return isBesideLoop ? accepted : ACCEPTED;
+    if (!this.host.hasUnsent()) return accepted;
     this.needsSend = this.sends > 0;
     if (isLoop) return ACCEPTED;
     if (kind === 'event' && this.sends === 0 && this.countInBurst() > BURST_EVENTS) return accepted;

@@ -80,6 +80,16 @@ describe('the next event of a pattern', () => {
   });
 });
 
+it('a direct event follows the earlier gossip once its listener may want that', () => {
+  const member = lab.add();
+  lab.gossip('b');
+  lab.emit();
+  member.announce({ names: ['a', 'b'] });
+  lab.emit();
+  const [gossiped] = lab.gossiped;
+  expect(member.take().map(({ after }) => after)).toEqual([0, gossiped]);
+});
+
 it('events of one pattern have a route for each set of zones, and for each pattern in the payload', () => {
   addListener();
   const zones = ['eu'];
