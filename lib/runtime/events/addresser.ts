@@ -118,14 +118,22 @@ export class Addresser {
     }
     const known = routes.get(key);
     if (known !== undefined && now < known.expiresAt) return known;
-    const route = this.createRoute(zones?.slice(), pattern, routedAs, now);
-    return now < route.expiresAt && (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
+    const route = this.createRoute(zones?.slice(), pattern, routedAs, now, known?.topic);
+    routes.delete(key);
+    return (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
   }
 
-  private createRoute(zones: Zones, pattern: string | undefined, routedAs: string | undefined, now: number): EmitRoute {
+  /** @param topic that of an expired route, which its last batch may still have. */
+  private createRoute(
+    zones: Zones,
+    pattern: string | undefined,
+    routedAs: string | undefined,
+    now: number,
+    topic?: Topic,
+  ): EmitRoute {
     const { audiences } = this;
     const channel = channelOf(zones);
-    const topic = channel === undefined ? new Topic(APPLICATION_LANE, routedAs, zones) : new Topic(channel);
+    topic ??= channel === undefined ? new Topic(APPLICATION_LANE, routedAs, zones) : new Topic(channel);
     // Until the member list is complete, only gossip is sure to reach every listener.
     const isKnown = this.parts.join.wasListConfirmed(now) && channel !== PROBE_LANE;
     const audience = isKnown ? audiences.find(topic, now) : audiences.everyone(topic);

@@ -7,7 +7,7 @@ const VACANCY = [groupHandlerName('g', 'b').fullName, false, 'eu', 0];
 let lab;
 beforeEach(() => {
   lab = new Lab({ deliverToSelf: true });
-  // The route of a node's first event is not kept.
+  // The route of a node's first event expires at once.
   lab.emit('first');
 });
 
@@ -88,6 +88,14 @@ it('a direct event follows the earlier gossip once its listener may want that', 
   lab.emit();
   const [gossiped] = lab.gossiped;
   expect(member.take().map(({ after }) => after)).toEqual([0, gossiped]);
+});
+
+it('the first event of a node shares its topic with the next ones', () => {
+  lab = new Lab();
+  lab.add();
+  times(2, () => lab.queueEvent());
+  const batches = lab.sender.flush().filter(() => true);
+  expect(batches.map(({ count, topics }) => [count, topics])).toEqual([[2, undefined]]);
 });
 
 it('events of one pattern have a route for each set of zones, and for each pattern in the payload', () => {
