@@ -1,33 +1,25 @@
 import type { GwyhNode } from '../../index.js';
 import { encodeMessage } from './messages.js';
 import type { Entry } from './packet-index.js';
-import { type PacketLog, sizeOf } from './packet-log.js';
+import type { PacketLog } from './packet-log.js';
+import { RecentPackets } from './recent-packets.js';
 
 /** An answer ends after this much data, so that it neither fills the send queue nor takes long to encode. */
 const ANSWER_BYTES = 2 ** 19;
 
 /** Finds the packets whose keys this server has sent to others, which ask for those that they lack. */
-export class LentPackets {
-  /** The packets that only a session holds, and not the log. Least recently lent first. */
-  private readonly byKey = new Map<string, { entry: Entry; bytes: number; lentAt: number }>();
-  private bytes = 0;
-
+export class LentPackets extends RecentPackets {
   constructor(
-    private readonly node: GwyhNode,
+    node: GwyhNode,
     private readonly log: PacketLog,
-    private readonly maxBytes: number,
-  ) {}
+    maxBytes: number,
+  ) {
+    super(node, maxBytes);
+  }
 
+  /** Keeps the packets that only a session holds, and not the log. */
   add(entries: readonly Entry[]): void {
-    const lentAt = this.node.clock.now();
-    for (const entry of entries) {
-      if (this.log.get(entry.key)?.bytes) continue;
-      const bytes = sizeOf(entry);
-      this.delete(entry.key);
-      this.byKey.set(entry.key, { entry, bytes, lentAt });
-      this.bytes += bytes;
-    }
-    if (this.bytes > this.maxBytes) this.expire(Infinity);
+    for (const entry of entries) if (!this.log.get(entry.key)?.bytes) this.keep(entry);
   }
 
   /** The packets of the first keys, at least one. Null stands for a packet that is gone. */
@@ -42,18 +34,5 @@ export class LentPackets {
       if (bytes >= ANSWER_BYTES) break;
     }
     return encodeMessage('item', packets, Infinity);
-  }
-
-  expire(maxAgeMs: number): void {
-    const now = this.node.clock.now();
-    for (const [key, { lentAt }] of this.byKey) {
-      if (now - lentAt <= maxAgeMs && this.bytes <= this.maxBytes) break;
-      this.delete(key);
-    }
-  }
-
-  private delete(key: string): void {
-    this.bytes -= this.byKey.get(key)?.bytes ?? 0;
-    this.byKey.delete(key);
   }
 }

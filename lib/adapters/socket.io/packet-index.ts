@@ -45,8 +45,11 @@ export class PacketIndex {
     const position = this.end;
     this.entries.push(entry);
     this.byKey.set(entry.key, entry);
-    for (const room of roomsOrAll(entry.rooms)) addPosition(this.indexFor(entry), entry.namespace, room, position);
-    for (const room of entry.except ?? []) addPosition(this.exceptions, entry.namespace, room, position);
+    const { namespace, rooms, except = [] } = entry;
+    const create = (): PositionSet => new PositionSet(position);
+    for (const room of roomsOrAll(rooms))
+      this.indexFor(entry).getOrInsertComputed(namespace, room, create).add(position);
+    for (const room of except) this.exceptions.getOrInsertComputed(namespace, room, create).add(position);
   }
 
   /** The positions of the gaps, of the packets for the whole namespace, and of those for each room. */
@@ -76,11 +79,11 @@ export class PacketIndex {
   }
 
   protected removeBefore(position: number): void {
+    const remove = (set: PositionSet): void => set.removeBefore(position);
     for (const entry of this.entries.splice(0, position - this.start)) {
       if (this.byKey.get(entry.key) === entry) this.byKey.delete(entry.key);
-      for (const room of roomsOrAll(entry.rooms))
-        removePositions(this.indexFor(entry), entry.namespace, room, position);
-      for (const room of entry.except ?? []) removePositions(this.exceptions, entry.namespace, room, position);
+      for (const room of roomsOrAll(entry.rooms)) this.indexFor(entry).shrink(entry.namespace, room, remove);
+      for (const room of entry.except ?? []) this.exceptions.shrink(entry.namespace, room, remove);
     }
     this.start = position;
   }
@@ -88,26 +91,4 @@ export class PacketIndex {
   private indexFor(entry: Entry): RoomIndex<PositionSet> {
     return entry.removesBelow === undefined ? this.packets : this.removals;
   }
-}
-
-function addPosition(
-  index: RoomIndex<PositionSet>,
-  namespace: string | undefined,
-  room: Room | undefined,
-  position: number,
-): void {
-  const set = index.get(namespace, room);
-  if (set === undefined) index.set(namespace, room, new PositionSet(position));
-  else set.add(position);
-}
-
-function removePositions(
-  index: RoomIndex<PositionSet>,
-  namespace: string | undefined,
-  room: Room | undefined,
-  before: number,
-): void {
-  const set = index.get(namespace, room);
-  set?.removeBefore(before);
-  if (set?.isEmpty) index.delete(namespace, room);
 }

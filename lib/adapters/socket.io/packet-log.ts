@@ -141,9 +141,10 @@ export class PacketLog extends PacketIndex {
       const lastId = vector.get(name);
       if (lastId !== undefined && lastId < floor) return undefined;
       // Without an id, the older packets are from before the other server's time.
-      const first = findFirst(positions, position =>
-        lastId === undefined ? this.timeOf(position) >= since : this.at(position).id! > lastId,
+      const had = countLeading(positions, position =>
+        lastId === undefined ? this.timeOf(position) < since : this.at(position).id! <= lastId,
       );
+      const first = positions[had] ?? Infinity;
       firstOf.set(name, first);
       from = Math.min(from, first);
     }
@@ -206,11 +207,6 @@ export class PacketLog extends PacketIndex {
     this.times.splice(0, position - this.start);
     this.removeBefore(position);
   }
-}
-
-/** The first position that passes a test which all later ones pass too, or Infinity. */
-function findFirst(positions: readonly number[], test: (position: number) => boolean): number {
-  return positions[countLeading(positions, position => !test(position))] ?? Infinity;
 }
 
 /** The estimated memory of an entry. */

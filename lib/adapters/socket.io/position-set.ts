@@ -66,8 +66,9 @@ export class PositionSet {
     return blocks;
   }
 
-  get isEmpty(): boolean {
-    return this.starts.length === 0;
+  /** In blocks. */
+  get size(): number {
+    return this.starts.length;
   }
 
   /** No member may be above the position. */

@@ -1,7 +1,7 @@
 import type { Room } from 'socket.io-adapter';
 
 /** Values by namespace and room. Undefined stands for all namespaces, or all rooms. */
-export class RoomIndex<Value> {
+export class RoomIndex<Value extends { readonly size: number }> {
   private readonly byNamespace = new Map<string | undefined, Map<Room | undefined, Value>>();
 
   get(namespace: string | undefined, room: Room | undefined): Value | undefined {
@@ -20,14 +20,18 @@ export class RoomIndex<Value> {
     return values;
   }
 
-  set(namespace: string | undefined, room: Room | undefined, value: Value): void {
-    this.byNamespace.getOrInsertComputed(namespace, () => new Map()).set(room, value);
+  getOrInsertComputed(namespace: string | undefined, room: Room | undefined, create: () => Value): Value {
+    return this.byNamespace.getOrInsertComputed(namespace, () => new Map()).getOrInsertComputed(room, create);
   }
 
-  delete(namespace: string | undefined, room: Room | undefined): void {
+  /** Lets `remove` take something out of the room's value, and deletes a value that is then empty. */
+  shrink(namespace: string | undefined, room: Room | undefined, remove: (value: Value) => void): void {
     const byRoom = this.byNamespace.get(namespace);
-    byRoom?.delete(room);
-    if (byRoom?.size === 0) this.byNamespace.delete(namespace);
+    const value = byRoom?.get(room);
+    if (byRoom === undefined || value === undefined) return;
+    remove(value);
+    if (value.size === 0) byRoom.delete(room);
+    if (byRoom.size === 0) this.byNamespace.delete(namespace);
   }
 }
 

@@ -62,10 +62,6 @@ export class SessionStore {
     return Array.from(this.byPid.values(), ({ stored }) => stored);
   }
 
-  get pids(): Iterable<string> {
-    return this.byPid.keys();
-  }
-
   get(pid: string): Stored | undefined {
     return this.byPid.get(pid)?.stored;
   }
@@ -160,19 +156,13 @@ export class SessionStore {
   }
 
   private index(stored: Stored): void {
-    for (const room of [undefined, ...stored.rooms]) {
-      const sessions = this.byRoom.get(stored.namespace, room);
-      if (sessions === undefined) this.byRoom.set(stored.namespace, room, new Set([stored]));
-      else sessions.add(stored);
-    }
+    for (const room of [undefined, ...stored.rooms])
+      this.byRoom.getOrInsertComputed(stored.namespace, room, () => new Set()).add(stored);
   }
 
   private unindex(stored: Stored): void {
-    for (const room of [undefined, ...stored.rooms]) {
-      const sessions = this.byRoom.get(stored.namespace, room);
-      sessions?.delete(stored);
-      if (sessions?.size === 0) this.byRoom.delete(stored.namespace, room);
-    }
+    for (const room of [undefined, ...stored.rooms])
+      this.byRoom.shrink(stored.namespace, room, sessions => sessions.delete(stored));
   }
 
   private releaseReplays(now: number): void {

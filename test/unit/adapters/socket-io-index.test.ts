@@ -16,7 +16,7 @@ it.each([0, 2 ** 31 - 100, 2 ** 40])('sets of positions from %i on agree with pl
         const set = new PositionSet(first);
         for (const position of rest) set.add(position);
         set.removeBefore(base + removed);
-        expect(set.isEmpty).toBe(list.every(each => each < removed));
+        expect(set.size === 0).toBe(list.every(each => each < removed));
         return set;
       };
       const union = [...new Set(included.flat())].filter(each => each >= from && each >= removed).sort((a, b) => a - b);
