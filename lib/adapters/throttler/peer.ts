@@ -13,6 +13,9 @@ export const MAX_WAIT_MS = 100;
  */
 const TICK_MS = 5;
 
+/** A wait that has stretched to this length shows that the host is short of CPU, ms. */
+const STARVED_WAIT_MS = 125;
+
 /** Hits wait this long for a message that leaves anyway, ms. */
 const COPY_DELAY_MS = 100;
 
@@ -20,10 +23,11 @@ const COPY_DELAY_MS = 100;
 const ROUNDS_PER_PROBE = 10;
 
 /** A replica that does not answer for this long loses its keys, ms. */
-const TIMEOUT_MS = 2_000;
+export const TIMEOUT_MS = 2_000;
 
 /** A message holds about this many characters of updates, and as many of calls. */
 const PAGE_LENGTH = 16_384;
+const CALL_LENGTH = 256;
 const HITS_PER_UPDATE = 8;
 
 const pageLengthOf = (node: GwyhNode): number => Math.min(PAGE_LENGTH, node.maxMessageBytes / 4);
@@ -42,14 +46,17 @@ export type State = 'absent' | 'new' | 'returning' | 'deciding' | 'leaving';
 /**
  * | Call     | The sender                                                                          |
  * | -------- | ----------------------------------------------------------------------------------- |
- * | `count`  | asks for a verdict. `skipped` are the key's holders that do not answer the sender   |
+ * | `count`  | asks for a verdict. `skipped` are the key's holders that are not to give it         |
  * | `reset`  | lifts a block                                                                       |
  * | `rejoin` | has stopped waiting, so that others may have decided in the receiver's place        |
  */
 export type Call = ['count', key: string, Attempt, skipped: NodeId[]] | ['reset', key: string] | ['rejoin'];
 
-/** To `count`: a verdict, or the replica to ask instead. To the other calls: true. */
-export type Answer = Verdict | NodeId | true;
+/** A verdict is contested if the count was used a moment before, or if some askers may still avoid its decider. */
+export type Ruling = [Verdict, isContested: boolean];
+
+/** To `count`: a ruling, or the replica to ask instead. To the other calls: true. */
+export type Answer = Ruling | NodeId | true;
 
 /**
  * A request or its reply, sent as JSON. `clock` is the sender's time, which the updates use too. `sentAt` is that moment
@@ -89,6 +96,10 @@ export class Peer {
   private offset = { ms: -Infinity, at: 0 };
   private readonly calls: { call: Call; resolve: (answer?: Answer) => void }[] = [];
   private isSyncDue = false;
+  /** How long the last wait took that ended without an answer. */
+  private lastWaitMs = 0;
+  /** Until then, the others may not know that it has returned. */
+  private avoidedUntil = 0;
 
   constructor(
     readonly id: NodeId,
@@ -100,6 +111,11 @@ export class Peer {
 
   get isRemoved(): boolean {
     return this.own.peers.get(this.id) !== this;
+  }
+
+  /** Whether replicas nearby may be asking the copies of its counts instead of it. */
+  private get mayBeAvoided(): boolean {
+    return (this.isSilent || this.own.table.now < this.avoidedUntil) && this.path.roundTripMs <= MAX_WAIT_MS;
   }
 
   /** The calls of a turn leave together. Resolves with undefined if the replica fails, or leaves a `count` waiting. */
@@ -138,16 +154,17 @@ export class Peer {
     // A clock that has stood still makes a message seem old. Its sender repeats it with a new offset.
     const { age, items } = this.receive<Call>(request.payload, request.from.zone, TIMEOUT_MS / 2);
     const answers = await Promise.all(items.map(call => answer(call, age)));
-    return age === Infinity ? this.encode([], answers, NaN) : this.encode(this.takePage(), answers);
+    return age === Infinity ? this.encode([], answers, NaN) : this.encode(this.takePage(items.length), answers);
   }
 
   private async sendCalls(): Promise<void> {
     const { node } = this.own.table;
-    const batch = this.calls.splice(0, pageLengthOf(node) / 256);
+    const batch = this.calls.splice(0, pageLengthOf(node) / CALL_LENGTH);
     if (this.calls.length > 0) void this.sendCalls();
+    const startedAt = node.clock.now();
     let cancelTick!: () => void;
     const wait = (leftMs: number): void => {
-      if (leftMs <= 0) this.stopWaitingFor(batch);
+      if (leftMs <= 0) this.stopWaitingFor(batch, node.clock.now() - startedAt);
       else cancelTick = node.clock.schedule(node.clock.now() + TICK_MS, () => wait(leftMs - TICK_MS));
     };
     wait(MAX_WAIT_MS);
@@ -155,14 +172,25 @@ export class Peer {
     batch.forEach(({ resolve }, i) => resolve(answers[i]));
   }
 
-  private stopWaitingFor(batch: Peer['calls']): void {
+  /**
+   * While the host is short of CPU, only one replica is given up on, and a second has until `TIMEOUT_MS`. Both holders of
+   * a key are then more likely to be starved than lost, and no other replica knows the count.
+   */
+  private stopWaitingFor(batch: Peer['calls'], waitedMs: number): void {
+    this.lastWaitMs = waitedMs;
+    const avoided = this.own.peers.values().filter(peer => peer !== this && peer.mayBeAvoided);
+    if (avoided.some(({ lastWaitMs }) => Math.max(lastWaitMs, waitedMs) >= STARVED_WAIT_MS)) return;
     for (const { call, resolve } of batch) if (call[0] === 'count') resolve();
     if (!this.isSilent) void this.call(['rejoin']).then(() => this.syncSoon());
     this.isSilent = true;
   }
 
   /** Sends one request. If the replica has ignored its page for lack of a good `sentAt`, repeats the page once. */
-  private async exchange(calls: Call[], page = this.takePage(), isRepeat = false): Promise<Received<Answer>> {
+  private async exchange(
+    calls: Call[],
+    page = this.takePage(calls.length),
+    isRepeat = false,
+  ): Promise<Received<Answer>> {
     const { name, table } = this.own;
     const options = { namespace: STATUS_NAMESPACE, member: this.id, timeoutMs: TIMEOUT_MS };
     const startedAt = table.now;
@@ -179,9 +207,10 @@ export class Peer {
     return { ...received, hasMore: hasMore || hadMore };
   }
 
-  private takePage(): Update[] {
+  /** Calls and answers take little along. With a full page each, a handover would fill the link and make them late. */
+  private takePage(calls: number): Update[] {
     const page: Update[] = [];
-    let room = pageLengthOf(this.own.table.node);
+    let room = calls > 0 ? calls * CALL_LENGTH : pageLengthOf(this.own.table.node);
     for (const [count, from] of this.unsent) {
       const hits = count.hitsFrom(from, HITS_PER_UPDATE + 1);
       this.unsent.delete(count);
@@ -210,6 +239,7 @@ export class Peer {
     if (now - sentAt < this.path.roundTripMs) this.path = { zone, roundTripMs: now - sentAt };
     const shift = Math.min(now, sentAt) - clock;
     for (const update of updates) this.own.table.update(update[0], count => count.merge(update, shift, now));
+    if (state === 'returning') this.avoidedUntil = now + TIMEOUT_MS / 2;
     if (version > this.stateVersion) this.own.setState(this, state, version);
     return { age: now - sentAt, hasMore, items };
   }

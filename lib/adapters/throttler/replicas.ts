@@ -8,16 +8,17 @@ import { MAX_WAIT_MS, type OwnReplica, Peer, sleep, type State } from './peer.js
 /** How many replicas keep each count, beside those that are new, leaving or silent. */
 export const COPIES = 2;
 
-/** So many hits before the limit, and the block, are copied at once. A small limit then survives its decider's pause. */
-const URGENT_HITS = 16;
+/**
+ * So many hits before the limit, and the block, are copied at once, and in a burst the copy confirms them. A small limit
+ * then survives its decider's pause.
+ */
+export const URGENT_HITS = 16;
 
 /** Other work runs after a rebalancing has handled this many counts. */
 const COUNTS_PER_TURN = 1_000;
 
 /** Of a key's holders, the first with the highest rank decides. */
 const RANKS = { absent: 0, new: 1, returning: 2, deciding: 3, leaving: 3 };
-
-export const isSilent = (replica: object): replica is Peer => replica instanceof Peer && replica.isSilent;
 
 const isStaying = (state: State): boolean => state !== 'absent' && state !== 'leaving';
 
@@ -28,7 +29,9 @@ const isStaying = (state: State): boolean => state !== 'absent' && state !== 'le
 export class Replicas implements OwnReplica {
   readonly table: CountTable;
   readonly internals: ReturnType<typeof cacheInternalsOf>;
+  readonly id: NodeId;
   readonly seed: number;
+  readonly isSilent = false;
   readonly peers = new Map<NodeId, Peer>();
   state: State = 'new';
   stateVersion = 0;
@@ -46,6 +49,7 @@ export class Replicas implements OwnReplica {
     readonly name: string,
   ) {
     this.table = new CountTable(node);
+    this.id = node.id;
     this.seed = hashOf(node.id);
     this.internals = cacheInternalsOf(node);
     this.internals.watchServers(STATUS_NAMESPACE, name, (id, serves) => (serves ? this.peerOf(id) : this.remove(id)));
@@ -60,7 +64,7 @@ export class Replicas implements OwnReplica {
 
   /** Undefined if this replica decides, also because no holder answers. */
   deciderOf(key: string, skipped: readonly NodeId[] = []): Peer | undefined {
-    const holders = this.holdersOf(key).filter(h => !(h instanceof Peer && (h.isSilent || skipped.includes(h.id))));
+    const holders = this.holdersOf(key).filter(({ id, isSilent }) => !isSilent && !skipped.includes(id));
     const [decider] = holders.sort((a, b) => RANKS[b.state] - RANKS[a.state]);
     return decider instanceof Peer ? decider : undefined;
   }
@@ -123,7 +127,7 @@ export class Replicas implements OwnReplica {
     for (let copies = 0; copies < COPIES && others.length > 0;) {
       const [holder] = others.splice(others.indexOf(findAffine(others, key)!), 1);
       holders.push(holder);
-      if ((holder.state === 'deciding' || holder.state === 'returning') && !isSilent(holder)) copies++;
+      if ((holder.state === 'deciding' || holder.state === 'returning') && !holder.isSilent) copies++;
     }
     return holders;
   }

@@ -1,8 +1,8 @@
 import type { GwyhNode, NodeId, RequestHandler } from '../../index.js';
 import { STATUS_NAMESPACE } from '../../shared/index.js';
-import { type Attempt, type Verdict } from './count.js';
-import { type Answer, type Call, MAX_WAIT_MS, sleep } from './peer.js';
-import { COPIES, isSilent, Replicas } from './replicas.js';
+import { AFTER_ALL_HITS, type Attempt, type Verdict } from './count.js';
+import { type Answer, type Call, MAX_WAIT_MS, type Ruling, sleep, TIMEOUT_MS } from './peer.js';
+import { COPIES, Replicas, URGENT_HITS } from './replicas.js';
 
 /** Replicas whose views differ pass a request on at most this often. The pauses in between add up to about 100 ms. */
 const MAX_REDIRECTS = 8;
@@ -11,6 +11,8 @@ const MAX_REDIRECTS = 8;
 export class SharedCounts {
   readonly replicas: Replicas;
   private lastHitId: number;
+  /** Until then, a replica that has given up on this one may still ask the copies. */
+  private avoidedUntil = 0;
 
   constructor(node: GwyhNode, name: string) {
     // Node ids are random, so each replica numbers its hits in a range of its own.
@@ -23,26 +25,27 @@ export class SharedCounts {
     this.replicas.internals.serveReserved(`${name}:sync`, serve, { namespace: STATUS_NAMESPACE, advertise: false });
   }
 
-  /** Asks the key's decider, and the holder of its copy if the decider fails. Counts here if that one fails too. */
+  /**
+   * A decider cannot know whether an asker has just given up on it, and turned to the copy. So the copy confirms the last
+   * hits of a burst. All of them then pass one replica, whichever of the two stalls.
+   */
   async count(key: string, ttl: number, limit: number, blockDuration: number): Promise<Verdict> {
     const { replicas } = this;
-    const { node, table, internals } = replicas;
-    const attempt: Attempt = [++this.lastHitId, ttl, limit, blockDuration];
-    if (blockDuration > 0 && (table.counts.get(key)?.blockEnd ?? 0) > table.now) return this.decide(key, attempt);
-    // After a pause, the socket may hold the news that others have decided in this replica's place.
-    if (!replicas.deciderOf(key)) await (replicas.takeover ?? internals.whenInputHandled(true));
-    let peer = replicas.deciderOf(key);
-    const failed: NodeId[] = [];
-    for (let i = 0; peer !== undefined && i <= MAX_REDIRECTS && failed.length < COPIES; i++) {
-      const skipped = [...failed, ...replicas.holdersOf(key).flatMap(h => (isSilent(h) ? [h.id] : []))];
-      const answer = await internals.unlessPaused(peer.call(['count', key, attempt, skipped]));
-      if (typeof answer === 'object') return answer;
-      if (answer === undefined) failed.push(peer.id);
-      // Two replicas point at each other while the message that hands the key over is late.
-      await (i === 0 ? replicas.takeover : internals.unlessPaused(sleep(node, 3 * i)).then(() => replicas.takeover));
-      peer = answer && answer !== node.id ? replicas.peerOf(answer as NodeId) : replicas.deciderOf(key, failed);
-    }
-    return this.decide(key, attempt);
+    const { table } = replicas;
+    const id = ++this.lastHitId;
+    const attempt: Attempt = [id, ttl, limit, blockDuration];
+    const startedAt = table.now;
+    if (blockDuration > 0 && (table.counts.get(key)?.blockEnd ?? 0) > startedAt) return this.decide(key, attempt)[0];
+    const [[verdict, isContested], decider] = await this.ask(key, attempt, []);
+    const waitedMs = table.now - startedAt;
+    // A decider that was late may have been given up on, even if this request is the first of its burst.
+    const isInDoubt = (isContested || waitedMs > MAX_WAIT_MS / 2) && verdict.totalHits + URGENT_HITS > limit;
+    if (verdict.isBlocked || !isInDoubt) return verdict;
+    // The first holder never confirms. Two replicas that confirm for each other could refuse everything.
+    const passed = [decider, replicas.holdersOf(key)[0]?.id ?? decider];
+    // Without a block, because one that later requests have caused may arrive there before this hit.
+    const [[confirmation]] = await this.ask(key, [id, ttl - waitedMs, limit, 0], passed);
+    return confirmation.isBlocked ? confirmation : verdict;
   }
 
   async reset(key: string): Promise<void> {
@@ -55,10 +58,37 @@ export class SharedCounts {
     }
   }
 
+  /** Asks the key's first holder that is not `passed`, and the next if that one fails. Counts here if both fail. */
+  private async ask(key: string, attempt: Attempt, passed: NodeId[]): Promise<[Ruling, decider: NodeId]> {
+    const { replicas } = this;
+    const { node, internals } = replicas;
+    // After a pause, the socket may hold the news that others have decided in this replica's place.
+    if (!replicas.deciderOf(key, passed)) await (replicas.takeover ?? internals.whenInputHandled(true));
+    let peer = replicas.deciderOf(key, passed);
+    let failed: NodeId[] = [];
+    for (let i = 0; peer !== undefined && i <= MAX_REDIRECTS && failed.length < COPIES; i++) {
+      const skipped = [...passed, ...failed, ...replicas.holdersOf(key).flatMap(h => (h.isSilent ? [h.id] : []))];
+      const answer = await internals.unlessPaused(peer.call(['count', key, attempt, skipped]));
+      if (typeof answer === 'object') return [answer, peer.id];
+      // One that has answered since its failure is asked again.
+      if (answer === undefined) failed = [...failed.filter(id => replicas.peers.get(id)?.isSilent !== false), peer.id];
+      // Two replicas point at each other while the message that hands the key over is late.
+      await (i === 0 ? replicas.takeover : internals.unlessPaused(sleep(node, 3 * i)).then(() => replicas.takeover));
+      peer =
+        answer && answer !== node.id
+          ? replicas.peerOf(answer as NodeId)
+          : replicas.deciderOf(key, [...passed, ...failed]);
+    }
+    return [this.decide(key, attempt), node.id];
+  }
+
   private async answer(call: Call, age: number, from: NodeId): Promise<Answer> {
     const { replicas } = this;
     if (call[0] === 'reset') replicas.table.update(call[1], count => count.clear());
-    if (call[0] === 'rejoin') void replicas.join();
+    if (call[0] === 'rejoin') {
+      this.avoidedUntil = replicas.table.now + TIMEOUT_MS;
+      void replicas.join();
+    }
     if (call[0] !== 'count') return true;
     // If its sender still waits, it asks again.
     if (age === Infinity) return replicas.node.id;
@@ -70,13 +100,15 @@ export class SharedCounts {
     return replicas.deciderOf(key, skipped)?.id ?? this.decide(key, [id, ttl - Math.max(age, 0), ...rest], from);
   }
 
-  private decide(key: string, attempt: Attempt, asker?: NodeId): Verdict {
-    return this.replicas.table.update(key, (count, now) => {
+  private decide(key: string, attempt: Attempt, asker?: NodeId): Ruling {
+    const { table } = this.replicas;
+    const usedAt = table.counts.get(key)?.usedAt ?? -Infinity;
+    return table.update(key, (count, now) => {
       const [verdict, hit] = count.decide(attempt, now);
       if (hit !== undefined) this.replicas.share(count, hit);
       // The reply carries the block without its hits, so that the asker refuses this caller by itself.
-      if (count.blockEnd > 0 && asker !== undefined) this.replicas.peers.get(asker)?.copy(count, [Infinity, 0]);
-      return verdict;
+      if (count.blockEnd > 0 && asker !== undefined) this.replicas.peers.get(asker)?.copy(count, AFTER_ALL_HITS);
+      return [verdict, now - usedAt < MAX_WAIT_MS || now < this.avoidedUntil];
     });
   }
 }

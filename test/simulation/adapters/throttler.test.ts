@@ -191,6 +191,37 @@ it('a burst that waits for a frozen replica gets exactly the rest of its limit',
   expect(replicas.network.now() - start).toBeLessThan(120);
 });
 
+describe('a burst gets exactly the limit', () => {
+  it.each([70, 90])('if its decider wakes after %d ms, in time for only some askers', async stallMs => {
+    const replicas = await ThrottledReplicas.start(6);
+    const { network, instances } = replicas;
+    // The decider's answers to the last replica leave first. A starved process may stall again before the others do.
+    const isLate = (from, to) => from.address === instances[0].host && to.address !== instances[5].host;
+    network.conditions = (from, to) => ({ latencyMs: isLate(from, to) ? 60 : 0.2 });
+    instances[0].freeze(stallMs);
+    const hits = callers('caller').map(async caller => {
+      const early = Array.from({ length: 4 }, () => replicas.hit(5, caller));
+      await replicas.sleep(5);
+      const late = Array.from({ length: 20 }, (_, i) => replicas.hit(1 + (i % 4), caller));
+      return (await Promise.all([...early, ...late])).filter(({ isBlocked }) => !isBlocked).length;
+    });
+    expect(await replicas.outcome(Promise.all(hits))).toEqual(each(10));
+  });
+
+  it('if a host that is short of CPU starves both holders of its count', async () => {
+    const replicas = await ThrottledReplicas.start(6);
+    const { network, instances } = replicas;
+    const names = callers('caller', 60);
+    await replicas.burst(4, [2], names);
+    await network.run(200);
+    for (const starved of instances.slice(0, 2)) starved.freeze(900);
+    // The others get the CPU only every 10 ms.
+    for (let ms = 0; ms < 900; ms += 10)
+      network.schedule(network.now() + ms, () => instances.slice(2).forEach(instance => instance.freeze(9.9)));
+    expect(await replicas.burst(40, [2, 3, 4, 5], names)).toEqual(each(6, 60));
+  });
+});
+
 it('a reset waits two seconds for a frozen replica', async () => {
   const replicas = await ThrottledReplicas.start(3);
   replicas.instances[2].stall();
