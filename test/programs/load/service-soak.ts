@@ -16,6 +16,10 @@ const WARM_UP_MS = 60_000;
 const MAX_PAUSE_MS = 25_000;
 const MAX_MS_BETWEEN_FAULTS = 12_000;
 
+/** The others close their sessions with a replica that is silent for long. It counts alone until it has new ones. */
+const LONG_PAUSE_MS = 15_000;
+const RECONNECT_MS = 2_000;
+
 /** A node keeps a departed emitter's events for ten minutes. */
 const IDLE_MS = 780_000;
 
@@ -48,6 +52,7 @@ class ServiceSoak {
   private readonly counts = { faults: 0, requests: 0, failed: 0, wrongReads: 0, wrongLimits: 0, slowestMs: 0 };
   private ports: number[] = [];
   private lastId = 0;
+  private reconnectedAt = 0;
 
   constructor(
     private readonly options: ServiceSoakOptions,
@@ -112,9 +117,11 @@ class ServiceSoak {
     await Promise.allSettled(replica.requests);
     this.tell(`${fault} of replica ${place}`);
     if (fault === 'pause') {
+      const pauseMs = below(MAX_PAUSE_MS);
       worker.stop();
-      await pause(below(MAX_PAUSE_MS));
+      await pause(pauseMs);
       await worker.resume();
+      if (pauseMs > LONG_PAUSE_MS) this.reconnectedAt = monotonicMs() + RECONNECT_MS;
       this.serving.add(replica);
       return;
     }
@@ -148,9 +155,10 @@ class ServiceSoak {
 
   private async exhaustLimit(): Promise<void> {
     const path = `limited/${++this.lastId}`;
+    const startedAt = monotonicMs();
     let admitted = 0;
     for (let i = 0; i < LIMIT + 2; i++) admitted += Number((await this.request('GET', path))?.status === 200);
-    if (admitted === LIMIT) return;
+    if (admitted === LIMIT || (admitted > LIMIT && startedAt < this.reconnectedAt)) return;
     this.counts.wrongLimits++;
     this.tell(`${path} has admitted ${admitted} requests`);
   }
