@@ -48,7 +48,7 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
 
 /** Names the providers and controllers of one application that have cached methods. */
 export class Providers {
-  /** The prototypes whose instances are no providers, so that each call does not list the providers again. */
+  /** The prototypes and origins whose instances are no providers, so that each call does not list the providers again. */
   private readonly unlisted = new WeakSet<object>();
 
   constructor(private readonly node: GwyhNode) {
@@ -57,9 +57,9 @@ export class Providers {
 
   /** For an object without a name. It may belong to a lazy module, or stand for a request-scoped consumer. */
   findName(origin: Provider): ProviderName | undefined {
-    const prototype = Object.getPrototypeOf(origin);
-    if (origin[PROVIDER_ORIGIN] === origin || !this.unlisted.has(prototype)) this.nameAll();
-    if (origin[NAME] === undefined) this.unlisted.add(prototype);
+    const kind = origin[PROVIDER_ORIGIN] === origin ? origin : Object.getPrototypeOf(origin);
+    if (!this.unlisted.has(kind)) this.nameAll();
+    if (origin[NAME] === undefined) this.unlisted.add(kind);
     return origin[NAME];
   }
 

@@ -8,6 +8,9 @@ import { expectMethods } from './expect-of-nest.js';
 /** Each returns the place in which Nest will keep a further instance of a provider. The second names its consumer. */
 const METHODS = ['cloneStaticInstance', 'cloneTransientInstance'];
 
+/** Differs in each process. Nest adds the first to a token such as `APP_GUARD`, and `mixin()` names a class like the second. */
+const RANDOM_NAME = / \(UUID: [^)]*\)|\b[\da-f]{21}\b/g;
+
 type Clone = (this: InstanceWrapper, contextId: unknown, consumerId?: string) => { instance: object };
 
 /** By provider, and then by consumer. */
@@ -43,30 +46,35 @@ export function markOrigins(): void {
 export function originsIn(modules: ModulesContainer): () => (readonly [unknown, ProviderName])[] {
   const eagerModules = [...modules.values()];
   return () => {
-    const eager = eagerModules.flatMap(module =>
-      consumersIn(module).map(wrapper => ({ id: wrapper.id, text: `${module.name}.${textOf(wrapper)}` })),
-    );
-    const texts = new Map(eager.map(({ id, text }) => [id, text]));
-    const namesakes = Map.groupBy(eager, ({ text }) => text);
-    const nameOf = (ids: string[]): ProviderName => {
-      const parts = ids.map(id => texts.get(id));
+    const texts = new Map(eagerModules.flatMap(textsIn));
+    const namesakes = Map.groupBy(texts.values(), text => text);
+    return Array.from(pathsOfOrigins(modules), ([origin, paths]) => {
+      const parts = [...paths].flatMap(path => path.split(':')).map(id => texts.get(id));
       const text = parts.join(' ');
-      if (parts.includes(undefined)) return { text, doubt: 'lazy' };
-      return { text, doubt: parts.some(part => namesakes.get(part!)!.length > 1) ? 'same-name' : undefined };
-    };
-    // An alias may stand for another provider on another replica.
-    const wrappers = wrappersOf(modules).filter(({ isAlias }) => !isAlias);
-    return wrappers.flatMap(wrapper =>
-      [...(origins.get(wrapper) ?? []), [undefined, wrapper.instance] as const].map(
-        ([consumerId, origin]) => [origin, nameOf([wrapper.id, ...(consumerId?.split(':') ?? [])])] as const,
-      ),
-    );
+      if (parts.includes(undefined)) return [origin, { text, doubt: 'lazy' }];
+      return [origin, { text, doubt: parts.some(part => namesakes.get(part!)!.length > 1) ? 'same-name' : undefined }];
+    });
   };
 }
 
-/** `name` is that of the class, if the provider has one. */
-function textOf({ token, name }: InstanceWrapper): string {
-  return `${typeof token === 'function' ? token.name : String(token)}:${String(name)}`;
+/**
+ * A path is the id of a provider, followed by those of its consumers. An origin has several if a factory returns another
+ * provider. That may be a different one on another replica, so the factory's path alone does not identify it.
+ */
+function pathsOfOrigins(modules: ModulesContainer): Map<unknown, Set<string>> {
+  const paths = new Map<unknown, Set<string>>();
+  for (const wrapper of wrappersOf(modules).filter(({ isAlias }) => !isAlias))
+    for (const [consumerId, origin] of [...(origins.get(wrapper) ?? []), [undefined, wrapper.instance]])
+      paths.getOrInsert(origin, new Set()).add(consumerId === undefined ? wrapper.id : `${wrapper.id}:${consumerId}`);
+  return paths;
+}
+
+/** By id. `name` is that of the class, if the provider has one. */
+function textsIn(module: Module): [string, string][] {
+  return consumersIn(module).map(({ id, token, name }) => {
+    const text = `${module.name}.${typeof token === 'function' ? token.name : String(token)}:${String(name)}`;
+    return [id, text.replaceAll(RANDOM_NAME, '')];
+  });
 }
 
 /** The provider's own origin is the placeholder that Nest keeps in place of a singleton. */

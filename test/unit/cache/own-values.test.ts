@@ -1,5 +1,5 @@
-import { Controller, Inject, Injectable, Scope } from '@nestjs/common';
-import { ContextIdFactory, LazyModuleLoader, ModuleRef } from '@nestjs/core';
+import { Controller, Get, Inject, Injectable, mixin as withRandomName, Scope, UseGuards } from '@nestjs/common';
+import { APP_GUARD, ContextIdFactory, LazyModuleLoader, ModuleRef, ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
@@ -14,9 +14,10 @@ async function start(metadata, { size = 1, ...options } = {}) {
   const warnings = [];
   const logger = { log() {}, warn: line => warnings.push(line), error: line => warnings.push(line) };
   const imports = () => [GwyhModule.forRoot({ logger, service: 'shop' }), GwyhCacheModule.forRoot(options)];
-  const cluster = await createTestCluster(size, () =>
-    Test.createTestingModule({ ...metadata, imports: [...imports(), ...(metadata.imports ?? [])] }).compile(),
-  );
+  const cluster = await createTestCluster(size, () => {
+    const own = typeof metadata === 'function' ? metadata() : metadata;
+    return Test.createTestingModule({ ...own, imports: [...imports(), ...(own.imports ?? [])] }).compile();
+  });
   onTestFinished(() => cluster.close());
   await cluster.settle();
   const caches = cluster.apps.map(app => app.get(GwyhCache));
@@ -257,6 +258,57 @@ describe('methods with one key', () => {
     await apps[0].get('books').find(7);
     await cluster.settle();
     expect(await apps[1].get('films').find(7)).toBe('films');
+  });
+
+  it('stay with their provider if a factory returns another one on each replica', async () => {
+    const names = ['books', 'films'];
+    const choices = [0, 1];
+    const active = { provide: 'active', inject: names, useFactory: (...tables) => tables[choices.shift()] };
+    const tables = names.map(table => ({ provide: table, useFactory: () => Object.assign(new Rows(), { table }) }));
+    const { apps, cluster } = await start({ providers: [active, ...tables] }, { size: 2, distribute: true });
+    await apps[0].get('books').find(7);
+    await cluster.settle();
+    expect(await apps[1].get('films').find(7)).toBe('films');
+  });
+
+  it.each([
+    ['a global guard', Guard => ({ provide: APP_GUARD, useClass: Guard })],
+    ['a mixin', Guard => withRandomName(Guard)],
+  ])('share their loads although Nest gives %s a random name', async (_, provide) => {
+    const repositories = [];
+    function createMetadata() {
+      class Guard {
+        canActivate = () => true;
+
+        constructor(@Inject(Repository) repository) {
+          repositories.push(Object.assign(repository, { table: 'roles' }));
+        }
+      }
+      return { providers: [Repository, provide(Guard)] };
+    }
+    const { cluster, loads } = await start(createMetadata, { size: 2, distribute: true });
+    for (const repository of repositories) await repository.find(7).then(() => cluster.settle());
+    expect([repositories.length, loads()]).toEqual([2, 1]);
+  });
+
+  it('do not list the providers for each hit of a transient guard', async () => {
+    const guards = [];
+    @Injectable({ scope: Scope.TRANSIENT })
+    class Guard extends Orders {
+      position = guards.push(this);
+      canActivate = () => true;
+    }
+    @Controller()
+    @UseGuards(Guard)
+    class Routes {
+      @Get()
+      list() {}
+    }
+    const { app } = await start({ controllers: [Routes] });
+    await guards.at(-1).find(7);
+    const listModules = vi.spyOn(app.get(ModulesContainer), 'values');
+    expect(await guards.at(-1).find(7)).toBe('orders');
+    expect(listModules).not.toHaveBeenCalled();
   });
 
   it('keep the consumers of a transient provider apart after a call on an instance that is no provider', async () => {
