@@ -30,8 +30,7 @@ export class SharedCounts {
    * hits of a burst. All of them then pass one replica, whichever of the two stalls.
    */
   async count(key: string, ttl: number, limit: number, blockDuration: number): Promise<Verdict> {
-    const { replicas } = this;
-    const { table } = replicas;
+    const { table } = this.replicas;
     const id = ++this.lastHitId;
     const attempt: Attempt = [id, ttl, limit, blockDuration];
     const startedAt = table.now;
@@ -42,7 +41,7 @@ export class SharedCounts {
     const isInDoubt = (isContested || waitedMs > MAX_WAIT_MS / 2) && verdict.totalHits + URGENT_HITS > limit;
     if (verdict.isBlocked || !isInDoubt) return verdict;
     // The first holder never confirms. Two replicas that confirm for each other could refuse everything.
-    const passed = [decider, replicas.holdersOf(key)[0]?.id ?? decider];
+    const passed = [decider, this.replicas.holdersOf(key)[0]?.id ?? decider];
     // Without a block, because one that later requests have caused may arrive there before this hit.
     const [[confirmation]] = await this.ask(key, [id, ttl - waitedMs, limit, 0], passed);
     return confirmation.isBlocked ? confirmation : verdict;

@@ -222,6 +222,22 @@ describe('a burst gets exactly the limit', () => {
   });
 });
 
+it.each([
+  [1, 0],
+  [1_000, 1_600],
+])('a block of %d ms that ends on its way to a replica clears its hits there too', async (blockDuration, pauseMs) => {
+  const replicas = await ThrottledReplicas.start(3);
+  const { network, instances } = replicas;
+  const names = callers('caller');
+  network.conditions = () => ({ latencyMs: 2 });
+  expect(await replicas.burst(10, [1, 2], names, { blockDuration })).toEqual(each(10));
+  await network.run(200);
+  instances[0].freeze(pauseMs);
+  expect(await replicas.burst(1, [1], names, { blockDuration })).toEqual(each(0));
+  await replicas.pass(4_000);
+  expect(await replicas.burst(10, [1, 2], names, { blockDuration })).toEqual(each(10));
+});
+
 it('a reset waits two seconds for a frozen replica', async () => {
   const replicas = await ThrottledReplicas.start(3);
   replicas.instances[2].stall();
