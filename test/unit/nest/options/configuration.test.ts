@@ -48,7 +48,8 @@ it.each([
   const app = await start(module);
   const node = app.get(GwyhNode);
   const { id, ...derived } = (await makeKeyring('default', options.keys)).primary;
-  const text = reachableText([module, app, inspect(node), JSON.stringify([module, app.get(GwyhClientProxy)])]);
+  const client = app.get(GwyhClientProxy);
+  const text = reachableText([module, app, node, client, inspect(node), JSON.stringify([module, client])]);
   const secrets = [DIGITS, ...Object.values(derived).map(reachableText)];
   expect(secrets.filter(secret => text.includes(secret))).toEqual([]);
   expect(text.includes(`fingerprint ${id.slice(0, 8)}`)).toBe(true);
