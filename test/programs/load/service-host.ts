@@ -1,6 +1,6 @@
 /** A replica of a Nest service with the shared store, a rate limit, the cache and an event handler. */
 import 'reflect-metadata';
-import { writeHeapSnapshot } from 'node:v8';
+import { getHeapCodeStatistics, writeHeapSnapshot } from 'node:v8';
 import { type Cache, CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Body, Controller, Delete, Get, Inject, Module, Param, Put, UseGuards } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -97,11 +97,12 @@ const commands = {
     return app.getUrl();
   },
 
-  /** The heap and the buffers that survive a collection, bytes. Needs `--expose-gc`. */
+  /** What survives a collection, in bytes, without the code that V8 compiles for each rare path. Needs `--expose-gc`. */
   async retainedBytes(): Promise<number> {
     await gc!({ type: 'major', execution: 'async', flavor: 'last-resort' });
     const { heapUsed, arrayBuffers } = process.memoryUsage();
-    return heapUsed + arrayBuffers;
+    const code = getHeapCodeStatistics();
+    return heapUsed + arrayBuffers - code.code_and_metadata_size - code.bytecode_and_metadata_size;
   },
 
   writeHeapSnapshot,

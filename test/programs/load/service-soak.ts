@@ -23,7 +23,7 @@ const RECONNECT_MS = 2_000;
 /** A node keeps a departed emitter's events for ten minutes. */
 const IDLE_MS = 780_000;
 
-/** Code that has been compiled for the faults stays, and so do the records of departed members, for an hour. */
+/** After a crash, the store's tombstones and the records of departed members stay for an hour. */
 const MAX_GROWTH_MIB = 3;
 
 export interface ServiceSoakOptions {
