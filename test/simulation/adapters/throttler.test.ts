@@ -212,6 +212,8 @@ describe('a burst gets exactly the limit', () => {
     const replicas = await ThrottledReplicas.start(6);
     const { network, instances } = replicas;
     const names = callers('caller', 60);
+    // While replicas are new, further ones hold their counts.
+    await replicas.pass(10_000);
     await replicas.burst(4, [2], names);
     await network.run(200);
     for (const starved of instances.slice(0, 2)) starved.freeze(900);
