@@ -8,7 +8,6 @@ import type { GroupEmitter } from '../groups/group-emitter.js';
 import type { EventRoom } from '../groups/owner/event-room.js';
 import { channelIdOf, channelOf } from '../messaging/channels/channel.js';
 import type { MessageKind } from '../messaging/pump/send-barrier.js';
-import type { Meter } from '../monitoring/statistics/meter.js';
 import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import { requestOnlyError, RequestPatterns } from '../routing/directory/request-patterns.js';
 
@@ -30,8 +29,6 @@ export interface EmitRoute extends Addressing {
   /** Also holds for the node's first event, after which it fetches the profiles that may name further groups. */
   readonly concernsGroups: boolean;
   readonly isForSelf: boolean;
-  /** Undefined while the pattern shares a meter, because a new handler may change which one. */
-  readonly meter: Meter | undefined;
   /** When it must be found again even if nothing has changed, monotonic ms. */
   readonly expiresAt: number;
 }
@@ -47,7 +44,7 @@ export interface OwnEvent {
 
 type AddresserParts = Pick<
   DeliveryParts,
-  'directory' | 'engine' | 'interest' | 'join' | 'joinState' | 'messenger' | 'meters' | 'scheduler' | 'settings'
+  'directory' | 'engine' | 'interest' | 'join' | 'joinState' | 'messenger' | 'scheduler' | 'settings'
 >;
 
 /** The first step of an emit: finds the event's route, and whether it is gossiped. */
@@ -140,7 +137,6 @@ export class Addresser {
     const groupPattern = routedAs === undefined ? undefined : pattern;
     const groups = groupPattern === undefined ? [] : this.groups.known.find(groupPattern, zones);
     const isFirst = groupPattern !== undefined && !this.groups.hasEmitted;
-    const meter = pattern === undefined ? undefined : this.parts.meters.emitted(pattern);
     return {
       topic,
       audience,
@@ -152,7 +148,6 @@ export class Addresser {
       groups,
       concernsGroups: groups.length > 0 || isFirst,
       isForSelf: this.reachesSelf(zones, pattern, routedAs),
-      meter: meter?.labels.pattern === pattern ? meter : undefined,
       expiresAt: isKnown && !isFirst ? audiences.expireAt : now,
     };
   }

@@ -21,7 +21,7 @@ export class EmitSender {
   sendToListeners(event: OwnEvent): Promise<void> | undefined {
     const { route } = event;
     const wait = event.isGossiped ? this.sendByGossip(event) : void this.sendDirectly(event);
-    if (route.pattern !== undefined) (route.meter ?? this.parts.meters.emitted(route.pattern)).countBroadcast();
+    if (route.pattern !== undefined) this.parts.meters.emitted(route.pattern).countBroadcast();
     if (!route.audience.isWanted && route.groups.length === 0) this.unheard.countUnwanted(route);
     return wait;
   }

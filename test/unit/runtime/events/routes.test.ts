@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { groupHandlerName } from '../../../../lib/runtime/messaging/group-messages.js';
 import { Lab, times } from '../node-lab.js';
 
@@ -114,4 +114,11 @@ it('routes are kept, but neither those of long patterns nor any number of them',
   expect([isKept('a'), isKept('x'.repeat(2_000))]).toEqual([true, false]);
   times(2_000, i => routeOf(`order.${i}`));
   expect([isKept('a'), isKept('b')]).toEqual([true, false]);
+});
+
+it('an event with an id in its pattern searches for its label only once', () => {
+  lab.add({ names: [], wildcards: ['order.*'] });
+  const search = vi.spyOn(lab.parts.meters, 'emitted');
+  times(3, i => lab.emit(`order.${i}`));
+  expect(search).toHaveBeenCalledTimes(3);
 });
