@@ -46,8 +46,9 @@ export class BacklogShares {
 
   /** Returns whether the origin must be told to slow down now. */
   add(queue: HandlerQueue, event: WaitingEvent, backlogBytes: number, now: number): boolean {
-    const share = this.shares.get(event.origin.id) ?? this.open(event.origin.id);
-    if (share === undefined) return false;
+    const { id } = event.origin;
+    if (this.shares.size >= MAX_ORIGINS && !this.shares.has(id)) return false;
+    const share = this.shares.get(id) ?? put(this.shares, id, new Share());
     const wasLimited = share.isSlowed && hasRecentEvents(share, queue, now);
     share.eventBytes = event.bytes;
     share.queuedAt.set(queue, now);
@@ -109,11 +110,6 @@ export class BacklogShares {
 
   private queuesOf({ events }: Share, now: number): HandlerQueue[] {
     return [...events.keys()].filter(queue => !queue.isStuck(now, STOP_SLOWING_MS));
-  }
-
-  private open(origin: NodeId): Share | undefined {
-    if (this.shares.size >= MAX_ORIGINS) return undefined;
-    return put(this.shares, origin, new Share());
   }
 }
 

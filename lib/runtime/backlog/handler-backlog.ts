@@ -68,22 +68,15 @@ export class HandlerBacklog {
   createQueue(name: string, concurrency: number | undefined, maxWaitMs?: number): HandlerQueue {
     // What a queue without slots releases goes on to `loop`.
     const scheduler = concurrency === 0 ? undefined : this.host.scheduler;
-    const start = (event: WaitingEvent): void => this.start(queue, event);
-    const queue: HandlerQueue = new HandlerQueue(name, start, concurrency, maxWaitMs, scheduler);
+    const queue = new HandlerQueue(name, this.start, concurrency, maxWaitMs, scheduler);
     this.queues.add(queue);
     return queue;
   }
 
   /** For the events of one key. It is no part of the utilization, since it says nothing about other keys. */
   createKeyQueue(key: string, maxWaitMs: number | undefined): HandlerQueue {
-    const queue: HandlerQueue = new HandlerQueue(
-      `an earlier event of the key ${describeValue(maskKey(key))}`,
-      event => this.start(queue, event),
-      1,
-      maxWaitMs,
-      this.host.scheduler,
-    );
-    return queue;
+    const name = `an earlier event of the key ${describeValue(maskKey(key))}`;
+    return new HandlerQueue(name, this.start, 1, maxWaitMs, this.host.scheduler);
   }
 
   /** The queue that an event which has just arrived has to wait in first, if any. */
@@ -198,14 +191,14 @@ export class HandlerBacklog {
     this.proceed(event, run);
   }
 
-  private start(queue: HandlerQueue, event: WaitingEvent): void {
+  private readonly start = (event: WaitingEvent, queue: HandlerQueue): void => {
     // Dropping an event frees its key for the next one.
     if (this.isClearing) return this.drop(queue, event);
     this.release(queue, event);
     // An event that has waited for the application to start keeps that allowance in its next queues.
     const since = Math.min(this.host.clock.now(), event.since + queue.extraWaitMs);
     callersQueue.run(queue, () => this.proceed(event, event.run!, since));
-  }
+  };
 
   private proceed(event: WaitingEvent, run: () => void, since = event.since): void {
     this.startingSince = since;

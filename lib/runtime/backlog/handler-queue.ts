@@ -69,7 +69,7 @@ export class HandlerQueue implements ReadyQueue {
    */
   constructor(
     readonly name: string,
-    private readonly start: (event: WaitingEvent) => void,
+    private readonly start: (event: WaitingEvent, queue: HandlerQueue) => void,
     private concurrency: number | undefined,
     private readonly maxWaitMs = MAX_WAIT_MS,
     private readonly scheduler?: HandlerScheduler,
@@ -196,7 +196,7 @@ export class HandlerQueue implements ReadyQueue {
     try {
       for (let starts = 0; starts < maxStarts && this.length > 0 && this.running < limit; starts++) {
         if (scheduler?.isOpen === false) return scheduler.wait(this);
-        runInCleanContext(this.start, this.shift());
+        runInCleanContext(this.start, this.shift(), this);
       }
     } finally {
       this.isDraining = false;

@@ -45,11 +45,7 @@ async function passesRun(libc: Libc): Promise<boolean> {
     if (from.port === socket.address.port) received.push(datagram.join());
   });
   try {
-    socket.send(
-      socket.address,
-      Buffer.alloc(5).map((_, i) => i),
-      2,
-    );
+    socket.send(socket.address, Buffer.of(0, 1, 2, 3, 4), 2);
     for (let i = 0; i < TEST_WAITS && received.length < 3; i++) {
       await new Promise(resolve => (i < 2 ? setImmediate(resolve) : setTimeout(resolve, TEST_WAIT_MS)));
     }

@@ -108,7 +108,8 @@ export class AheadChannel {
   }
 
   private deliver(event: BroadcastEvent): void {
-    this.listeners.emitChannel(this.channelId, event);
+    this.listeners.channel(this.channelId).emit(event.payload, event);
+    event.release();
   }
 
   private receivedFrom(id: NodeId): ReceivedMessages {

@@ -42,7 +42,7 @@ export interface MessageSource {
 /** What one sender's messages do when their turn comes, in order of arrival. */
 class SenderQueue implements ReadyQueue {
   debtMs = 0;
-  private readonly places = new Fifo<Place>();
+  readonly places = new Fifo<Place>();
 
   constructor(
     readonly sender: NodeId,
@@ -51,20 +51,12 @@ class SenderQueue implements ReadyQueue {
     private readonly onEmpty: () => void,
   ) {}
 
-  get length(): number {
-    return this.places.length;
-  }
-
   get waitingSince(): number | undefined {
     for (let i = 0; i < this.places.length; i++) {
       const { handlers, since } = this.places.at(i)!;
       if (since !== undefined && !handlers?.isLimited) return since;
     }
     return undefined;
-  }
-
-  push(place: Place): void {
-    this.places.push(place);
   }
 
   startNext(): boolean {
@@ -145,7 +137,7 @@ export class HandlerScheduler {
     const key = sender + lane;
     const queue =
       senders.get(key) ?? put(senders, key, new SenderQueue(sender, lane, this.slice, () => senders.delete(key)));
-    queue.push(place);
+    queue.places.push(place);
     if (place.since !== undefined) this.slice.noteArrival(place.bytes ?? 0, place.handlers?.cost, place.since);
     this.wait(queue);
   }
@@ -153,13 +145,13 @@ export class HandlerScheduler {
   /** Starts the sender's waiting messages without yielding, while the condition holds. */
   startWhile(sender: NodeId, condition: () => boolean): void {
     const queue = this.senders.get(sender)!;
-    while (queue.length > 0 && condition()) queue.startFirst();
+    while (queue.places.length > 0 && condition()) queue.startFirst();
   }
 
   /** Calls back once for each sender, after its messages that now wait in the lane. */
   afterWaiting(callback: () => void, lane: string): void {
     this.placeDeferred();
-    for (const queue of this.senders.values()) if (queue.lane === lane) queue.push({ start: callback });
+    for (const queue of this.senders.values()) if (queue.lane === lane) queue.places.push({ start: callback });
   }
 
   /** Calls back after the sender's messages that now wait in any lane, or at once if there are none. */
@@ -172,7 +164,7 @@ export class HandlerScheduler {
       remaining--;
       if (remaining === 0) callback();
     };
-    for (const queue of queues) queue.push({ start });
+    for (const queue of queues) queue.places.push({ start });
   }
 
   /** Whether a message that had arrived by that time waits only for the event loop. */

@@ -61,8 +61,7 @@ export class BroadcastQueue {
   private broadcastsOfTurn = 0;
   private bytesOfTurn = 0;
   /** Shared by all broadcasts that are accepted until it resolves. */
-  private turnEnd: Promise<void> | undefined;
-  private resolveTurnEnd: () => void = () => undefined;
+  private turnEnd: PromiseWithResolvers<void> | undefined;
   /**
    * The last payload copy, reused for the next message of the same size. Every 32 MB of off-heap allocation triggers a
    * long garbage collection pause.
@@ -202,27 +201,20 @@ export class BroadcastQueue {
 
   /** Counts a broadcast that was taken at once, and returns its promise. */
   accepted(bytes: number): Promise<void> {
-    if (this.turnEnd !== undefined) return this.turnEnd;
+    if (this.turnEnd !== undefined) return this.turnEnd.promise;
     this.broadcastsOfTurn++;
     this.bytesOfTurn += bytes;
     if (this.broadcastsOfTurn < TURN_BROADCASTS && this.bytesOfTurn < TURN_BYTES) return ACCEPTED;
     this.broadcastsOfTurn = 0;
     this.bytesOfTurn = 0;
-    return this.awaitTurnEnd();
-  }
-
-  /** Separate from `accepted`, where the closure would allocate a context for every broadcast. */
-  private awaitTurnEnd(): Promise<void> {
-    const turnEnd = new Promise<void>(resolve => {
-      this.resolveTurnEnd = resolve;
-    });
+    const turnEnd = Promise.withResolvers<void>();
     this.turnEnd = turnEnd;
     this.endOfTurn(this.endTurn);
-    return turnEnd;
+    return turnEnd.promise;
   }
 
   private readonly endTurn = (): void => {
+    this.turnEnd?.resolve();
     this.turnEnd = undefined;
-    this.resolveTurnEnd();
   };
 }
