@@ -14,22 +14,18 @@ import { decodePreamble } from '../preambles/preamble-codec.js';
 
 const KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair, Kind.preamble];
 
-interface Targets {
-  readonly notices: Pick<Notices, 'receive'>;
-  readonly sender: Pick<DirectSender, 'receive'>;
-  readonly receiver: Pick<DirectReceiver, 'receiveGossiped' | 'receiveEvents' | 'receivePositions' | 'receiveRepair'>;
-  readonly failedEmitters: Pick<FailedEmitters, 'heard' | 'heardSummary' | 'sendRepair' | 'joinTimes'>;
-  readonly farewells: Pick<FarewellFetcher, 'receiveReferral'>;
-  readonly order: Pick<ServiceOrder, 'listenerReported'>;
-}
-
 /** Decodes the events of other nodes and the messages about events, whether unicast or gossip has brought them. */
 export class IncomingMessages {
   private readonly decoder = new EventsDecoder();
 
   constructor(
     private readonly parts: Pick<DeliveryParts, 'engine' | 'messenger' | 'preambles' | 'scheduler'>,
-    private readonly targets: Targets,
+    private readonly notices: Notices,
+    private readonly sender: DirectSender,
+    private readonly receiver: DirectReceiver,
+    private readonly failedEmitters: FailedEmitters,
+    private readonly farewells: FarewellFetcher,
+    private readonly order: ServiceOrder,
   ) {
     parts.messenger.on(KINDS, ({ from, via, kind, id, body }) =>
       this.receive(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
@@ -37,8 +33,8 @@ export class IncomingMessages {
   }
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
-    if (lane === NOTICE_ZONE) this.targets.notices.receive(event);
-    else this.targets.receiver.receiveGossiped(lane, event);
+    if (lane === NOTICE_ZONE) this.notices.receive(event);
+    else this.receiver.receiveGossiped(lane, event);
   }
 
   /** @param isByNotice whether gossip has carried the message. */
@@ -51,7 +47,7 @@ export class IncomingMessages {
     isByNotice: boolean,
   ): void {
     const { engine, scheduler } = this.parts;
-    const { sender, receiver, failedEmitters, farewells, order } = this.targets;
+    const { sender, receiver, failedEmitters, farewells, order } = this;
     if (body === undefined) return engine.counters.drop('message_refused');
     const now = scheduler.now();
     switch (kind) {
@@ -81,11 +77,8 @@ export class IncomingMessages {
         const preamble = decodePreamble(body);
         if (preamble === undefined) return this.dropMalformed();
         const origin = this.parts.messenger.identify(preamble.origin ?? from);
-        return this.parts.preambles.receive(preamble, {
-          origin,
-          hops: arrival.hops,
-          receivedFrom: arrival.receivedFrom,
-        });
+        const { hops, receivedFrom } = arrival;
+        return this.parts.preambles.receive(preamble, { origin, hops, receivedFrom });
       }
       case Kind.eventsRepair: {
         const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));

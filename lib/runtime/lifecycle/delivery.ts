@@ -110,7 +110,7 @@ export class Delivery {
     this.failedEmitters = new FailedEmitters(parts, this.receiver, sender.audiences);
     this.farewells = new FarewellFetcher(parts, this.receiver, new FarewellKeeper(parts));
     const { notices, receiver, failedEmitters, farewells, order } = this;
-    this.incoming = new IncomingMessages(parts, { notices, sender, receiver, failedEmitters, farewells, order });
+    this.incoming = new IncomingMessages(parts, notices, sender, receiver, failedEmitters, farewells, order);
     messenger.on(ANSWER_KINDS, message => {
       this.groupSender.receive(message);
       if (message.kind === Kind.groupRefused) this.services.wake();

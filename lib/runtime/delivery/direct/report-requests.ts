@@ -6,26 +6,17 @@ const REPORTS_PER_WINDOW = 4;
 const REPORT_EVENTS = 2_048;
 const REPORT_MS = 2_000;
 
-/**
- * - `answered`: a report has arrived since the last request. Becomes `awaited` with a poll, or a batch that asks.
- * - `awaited`: becomes `answered` with any report.
- */
-type ReportState = 'answered' | 'awaited';
-
 /** Decides when an emitter asks one listener for a progress report. Times are monotonic ms. */
 export class ReportRequests {
   /** When the interval to the next request began. */
   since = -Infinity;
   /** A listener takes its emitter for failed unless a poll follows the last event. */
   lastSent: 'poll' | 'events' = 'poll';
-  private state: ReportState = 'answered';
+  /** Whether the listener owes an answer: from a poll, or a batch that asks, until any report. */
+  isAwaited = false;
   /** What was sent after the last request. */
   private bytes = 0;
   private events = 0;
-
-  get isAwaited(): boolean {
-    return this.state === 'awaited';
-  }
 
   isOverdue(now: number): boolean {
     return this.isAwaited && now - this.since >= REPORT_MS;
@@ -49,7 +40,7 @@ export class ReportRequests {
   /** @param isByNotice notices have no acks, so only the age of the first unanswered request shows a silence. */
   recordRequest(isByNotice: boolean, now: number): void {
     if (!this.isAwaited || !isByNotice) this.since = now;
-    this.state = 'awaited';
+    this.isAwaited = true;
     this.bytes = 0;
     this.events = 0;
   }
@@ -60,6 +51,6 @@ export class ReportRequests {
   }
 
   recordAnswer(): void {
-    this.state = 'answered';
+    this.isAwaited = false;
   }
 }

@@ -17,14 +17,13 @@ export class Lane {
   lastExpired = 0;
   gossiped = new GossipOrder();
   gossipedAt = -Infinity;
-  /** Whether the last event was gossiped. */
-  followsGossip = false;
+  /** The run of the last event, if that was gossiped. */
+  openRun: { readonly run: GossipRun; readonly bystanders: object } | undefined;
   /** The values of `last` and `offset` that were announced in the broadcast stream. */
   fence = { last: 0, offset: 0 };
   readonly positions = new Positions(GROWTH);
   /** The positions of the batches that have left the log. */
   readonly expired = new Positions(GROWTH);
-  private latest: { run: GossipRun; bystanders: object } | undefined;
 
   constructor(
     readonly name: string,
@@ -35,11 +34,10 @@ export class Lane {
 
   /** The run that the next gossiped event belongs to. @param bystanders also identifies the audience, and so the zones. */
   runFor(zones: readonly string[] | undefined, bystanders: ReadonlySet<LaneInterest>): GossipRun {
-    if (this.followsGossip && this.latest?.bystanders === bystanders) return this.latest.run;
+    if (this.openRun?.bystanders === bystanders) return this.openRun.run;
     const run = { sequence: 0, queued: 0 };
     this.gossiped = this.gossiped.append(run, zones, bystanders);
-    this.latest = { run, bystanders };
-    this.followsGossip = true;
+    this.openRun = { run, bystanders };
     return run;
   }
 }

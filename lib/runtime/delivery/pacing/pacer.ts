@@ -28,7 +28,6 @@ export class Pacer {
   private readonly waits = new Map<Consumer, Wait>();
   /** The last result of `check()`, which the emits of a burst share. */
   private joined: { readonly waits: readonly Wait[]; readonly promise: Promise<void> } | undefined;
-  private readonly onTimeout = (wait: Wait, now: number): void => this.timeOut(wait, now);
 
   /** @param isHandling whether this node's handlers are busy, and so may be the callers. */
   constructor(
@@ -128,13 +127,13 @@ export class Pacer {
   }
 
   private begin(state: WaitState, consumer: Consumer, survey: Survey | undefined, now: number): Wait {
-    const wait = new Wait(state, consumer, survey, now, this.onTimeout);
+    const wait = new Wait(state, consumer, survey, now, this.timeOut);
     this.waits.set(consumer, wait);
     this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
     return wait;
   }
 
-  private timeOut(wait: Wait, now: number): void {
+  private readonly timeOut = (wait: Wait, now: number): void => {
     const { consumer, state, isOverloaded } = wait;
     if (state === 'holding') return this.release(consumer, now, 0);
     const { pending } = consumer;
@@ -148,7 +147,7 @@ export class Pacer {
     this.release(consumer, now, remainingMs);
     if (verdict === 'ineffective') consumer.raiseLimit(2 * pending, isOverloaded);
     else if (state === 'draining') consumer.raiseLimit(pending);
-  }
+  };
 
   private judge(wait: Wait, hasProgressed: boolean, now: number): Verdict {
     if (wait.isOverloaded || (!hasProgressed && this.mayBeDeadlocked(wait))) return 'ineffective';

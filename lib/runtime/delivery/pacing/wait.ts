@@ -20,6 +20,8 @@ export type WaitState = 'holding' | 'draining' | 'capping';
 /** Shared by all that wait for one consumer. Times are monotonic ms. */
 export class Wait {
   readonly promise: Promise<void>;
+  /** Resolves the promise. */
+  readonly end: () => void;
   readonly timer: Timer;
   /** The number of emits that wait, and the topic of the last. */
   callers = 0;
@@ -32,7 +34,6 @@ export class Wait {
   readonly firstPending: number;
   lastPending: number;
   private lastCallerAt: number;
-  private readonly resolve: () => void;
 
   /** @param survey undefined in `capping`, which is too short to compare listeners. */
   constructor(
@@ -42,7 +43,7 @@ export class Wait {
     private readonly beganAt: number,
     onTimeout: (wait: Wait, now: number) => void,
   ) {
-    ({ promise: this.promise, resolve: this.resolve } = Promise.withResolvers<void>());
+    ({ promise: this.promise, resolve: this.end } = Promise.withResolvers<void>());
     this.timer = new Timer(now => onTimeout(this, now));
     this.chargedUntil = beganAt;
     this.progressAt = beganAt;
@@ -65,9 +66,5 @@ export class Wait {
     this.callers++;
     this.lastCallerAt = now;
     this.lastPending = pending;
-  }
-
-  end(): void {
-    this.resolve();
   }
 }

@@ -23,7 +23,7 @@ const LATEST_TOPICS = 256;
 const MAX_ANNOUNCED = 4_096;
 
 interface SummariesHost {
-  hasFailed(origin: NodeId): boolean;
+  readonly failed: ReadonlySet<NodeId>;
   listenersOf(inbox: Inbox): readonly Member[];
   /** The positions that concern a member, oldest first. */
   positionsFor(id: NodeId, inbox: Inbox): readonly Position[];
@@ -86,7 +86,7 @@ export class GossipedSummaries {
 
   private gossipIfAhead(inbox: Inbox, now: number): void {
     const { id: origin, lane } = inbox;
-    if (!this.host.hasFailed(origin)) return;
+    if (!this.host.failed.has(origin)) return;
     // The topics that do not fit a message are never announced, and would make every listener speak.
     const positions = fitPositions(this.choosePositions(inbox));
     if (this.areAnnounced(positions, inbox)) return;

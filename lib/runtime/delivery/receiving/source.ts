@@ -1,17 +1,16 @@
 import type { BroadcastEvent, NodeId } from '../../../engine/index.js';
-import { Kind } from '../../messaging/messages.js';
 import { loggedServiceOf, type Position, type Topic } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type EventsMessage, Flag } from '../messages/direct-messages.js';
 import { LATE_MS } from '../messages/late-budget.js';
 import type { Notices } from '../messages/notices.js';
 import {
-  encodePositions,
   type Farewell,
   type Fence,
   type Greeting,
   settledIdOf,
   type Summary,
+  unicastPositions,
 } from '../messages/positions-messages.js';
 import { ForeignRepairs } from './foreign-repairs.js';
 import { HeldRequests } from './held-requests.js';
@@ -209,11 +208,8 @@ export class Source {
     this.beginWait(expected);
     if (from !== origin && expected > inbox.received) {
       this.expectedBySummary = inbox.expected;
-      const request = encodePositions(
-        { type: 'repairRequest', origin, lane, positions: [], received: inbox.received },
-        now,
-      );
-      this.host.parts.messenger.send(from, Kind.eventPositions, 0, request);
+      const request = { type: 'repairRequest', origin, lane, positions: [], received: inbox.received } as const;
+      unicastPositions(this.host.parts.messenger, from, request, now);
     }
     this.update();
   }
