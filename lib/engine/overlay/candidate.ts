@@ -1,28 +1,18 @@
-import type { NodeId } from '../base/node-id.js';
-
-/** What the selection needs to know of a member. */
-export interface Candidate {
-  readonly id: NodeId;
-  readonly zone: string;
-  /** `rendezvousScore(self, id)`. */
-  readonly score: number;
-  /** Recent min round trip, ms; undefined if never measured. Used only by `nearest`. */
-  readonly roundTripMs?: number | undefined;
-}
+import type { Member } from '../base/member.js';
 
 /** Whether a member comes before another in rendezvous order. */
-export function isBetter(a: Candidate, b: Candidate): boolean {
+export function isBetter(a: Member, b: Member): boolean {
   return a.score > b.score || (a.score === b.score && a.id < b.id);
 }
 
 /** The `count` candidates that pass and come first in an order, rendezvous order unless another is given. */
-export function best<T extends Candidate>(
+export function best(
   count: number,
-  candidates: readonly T[],
-  passes: (member: T) => boolean,
-  isBefore: (a: T, b: T) => boolean = isBetter,
-): T[] {
-  const chosen: T[] = [];
+  candidates: readonly Member[],
+  passes: (member: Member) => boolean,
+  isBefore: (a: Member, b: Member) => boolean = isBetter,
+): Member[] {
+  const chosen: Member[] = [];
   if (count <= 0) return chosen;
   for (const member of candidates) {
     const worst = chosen[chosen.length - 1];

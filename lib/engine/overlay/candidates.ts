@@ -54,7 +54,7 @@ export class Candidates implements LiveWatcher {
    * The members that pass, without those that no strategy would choose.
    * @param held the current near feeds.
    */
-  shortlist(passes: (member: Member) => boolean, held: Iterable<NodeId> = []): Member[] {
+  shortlist(passes: (member: Member) => boolean = () => true, held: Iterable<NodeId> = []): Member[] {
     const { table } = this;
     const near = [...held].filter(id => table.isLive(id)).map(id => table.get(id)!);
     const listed = new Set([...this.measured.values(), ...near].filter(passes));

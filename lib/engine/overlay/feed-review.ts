@@ -1,4 +1,4 @@
-import type { Timeliness } from '../peers/timeliness.js';
+import type { Peer } from '../peers/peer.js';
 
 /** How often `nearest` reviews its far feeds, ms, with 25% jitter. Long enough for the last change to take effect. */
 export const REVIEW_MS = 300_000;
@@ -16,14 +16,10 @@ export const LATE_MS = 50;
 /** How long a replaced feed is not chosen, ms. Spans many reviews, to avoid flapping. */
 export const REPLACED_MS = 3_600_000;
 
-interface Reviewed {
-  readonly timeliness: Timeliness;
-}
-
 /**
  * The one of the replaceable feeds that is clearly the least useful of all feeds (Perigee, arXiv 2006.14186), if any.
  */
-export function leastUseful<T extends Reviewed>(replaceable: readonly T[], feeds: readonly T[]): T | undefined {
+export function leastUseful(replaceable: readonly Peer[], feeds: readonly Peer[]): Peer | undefined {
   const judged = feeds.filter(feed => feed.timeliness.samples >= REVIEW_SAMPLES);
   if (judged.length < 3) return undefined;
   const [worst, next] = judged.sort((a, b) => b.timeliness.behindMs - a.timeliness.behindMs);

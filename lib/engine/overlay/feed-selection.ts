@@ -1,6 +1,7 @@
+import type { Member } from '../base/member.js';
 import { type NodeId, positionAfter } from '../base/node-id.js';
 import type { Strategy } from '../context/engine-options.js';
-import { best, type Candidate } from './candidate.js';
+import { best } from './candidate.js';
 import { chooseNearest } from './nearest.js';
 import { rendezvousUnit } from './rendezvous.js';
 
@@ -30,11 +31,11 @@ const LOCAL_SHARES = { 'hub-and-spoke': 1, 'prefer-local': PREFERRED_RATIO, 'pre
  *
  * @param forSlots candidates for the strategy's slots, if not all of them may be used for these.
  */
-export function selectFeeds<T extends Candidate>(
+export function selectFeeds(
   selection: Selection,
-  candidates: readonly T[],
-  forSlots: readonly T[] = candidates,
-): T[] {
+  candidates: readonly Member[],
+  forSlots: readonly Member[] = candidates,
+): Member[] {
   const ring = ringPredecessor(selection.self, candidates);
   if (ring === undefined) return [];
   const slots = Math.min(selection.count, candidates.length) - 1;
@@ -46,21 +47,21 @@ export function selectFeeds<T extends Candidate>(
 }
 
 /** The candidate with the greatest id below `self`; the greatest of all when there is none. */
-export function ringPredecessor<T extends Candidate>(self: NodeId, candidates: readonly T[]): T | undefined {
+export function ringPredecessor(self: NodeId, candidates: readonly Member[]): Member | undefined {
   return candidates.at(positionAfter(self, candidates) - 1);
 }
 
 /** Each slot picks local or remote by a fixed draw, and falls back to the other side if none is left. */
-function choosePreferred<T extends Candidate>(
+function choosePreferred(
   selection: Selection,
   slots: number,
-  candidates: readonly T[],
-  ring: T,
+  candidates: readonly Member[],
+  ring: Member,
   localShare: number,
-): T[] {
+): Member[] {
   const local = best(slots, candidates, member => member !== ring && member.zone === selection.zone);
   const remote = best(slots, candidates, member => member !== ring && member.zone !== selection.zone);
-  const chosen: T[] = [];
+  const chosen: Member[] = [];
   for (let slot = 1; slot <= slots; slot++) {
     const [first, second] =
       rendezvousUnit(selection.self, `slot ${slot}`) < localShare ? [local, remote] : [remote, local];

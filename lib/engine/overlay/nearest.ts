@@ -1,5 +1,6 @@
+import type { Member } from '../base/member.js';
 import type { NodeId } from '../base/node-id.js';
-import { best, type Candidate, isBetter } from './candidate.js';
+import { best, isBetter } from './candidate.js';
 
 /**
  * Fraction of the strategy slots for near members. Higher values need more hops across the cluster and leave few links
@@ -28,24 +29,24 @@ export function nearSlots(slots: number): number {
  * members of the local zone are presumed near if `isZoneNear` holds.
  * @param held the current near feeds, which stay unless another member is clearly nearer.
  */
-export function chooseNearest<T extends Candidate>(
+export function chooseNearest(
   zone: string,
   slots: number,
-  candidates: readonly T[],
-  ring: T,
+  candidates: readonly Member[],
+  ring: Member,
   held: ReadonlySet<NodeId>,
-): T[] {
+): Member[] {
   const presumed = isZoneNear(zone, candidates) ? 0 : Infinity;
-  const distance = (member: T) => member.roundTripMs ?? (member.zone === zone ? presumed : Infinity);
-  const isNearer = (a: T, b: T) => {
+  const distance = (member: Member) => member.roundTripMs ?? (member.zone === zone ? presumed : Infinity);
+  const isNearer = (a: Member, b: Member) => {
     const [toA, toB] = [distance(a), distance(b)];
     return toA < toB || (toA === toB && isBetter(a, b));
   };
-  const isFree = (member: T) => member !== ring;
+  const isFree = (member: Member) => member !== ring;
   const count = nearSlots(slots);
   const near = best(count, candidates, member => isFree(member) && held.has(member.id), isNearer);
   near.push(...best(count - near.length, candidates, member => isFree(member) && !near.includes(member), isNearer));
-  const isMeasured = (member: T) => isFree(member) && member.roundTripMs !== undefined;
+  const isMeasured = (member: Member) => isFree(member) && member.roundTripMs !== undefined;
   for (const challenger of best(count, candidates, isMeasured, isNearer)) {
     if (near.includes(challenger)) continue;
     const farthest = near.reduce((a, b) => (isNearer(a, b) ? b : a));
@@ -62,14 +63,10 @@ export function isClearlyNearer(roundTripMs: number | undefined, thanMs: number)
 }
 
 /** Whether members of the local zone may be presumed near. False if there is no other zone. */
-export function isZoneNear(zone: string, candidates: readonly Candidate[]): boolean {
-  const [own, others]: [number[], number[]] = [[], []];
-  let hasOthers = false;
-  for (const { zone: theirs, roundTripMs } of candidates) {
-    if (theirs !== zone) hasOthers = true;
-    if (roundTripMs !== undefined) (theirs === zone ? own : others).push(roundTripMs);
-  }
-  if (!hasOthers) return false;
+export function isZoneNear(zone: string, candidates: readonly Member[]): boolean {
+  if (candidates.every(member => member.zone === zone)) return false;
+  const own = candidates.filter(member => member.zone === zone).flatMap(member => member.roundTripMs ?? []);
+  const others = candidates.filter(member => member.zone !== zone).flatMap(member => member.roundTripMs ?? []);
   if (own.length < ZONE_SAMPLES || others.length < ZONE_SAMPLES) return true;
   return median(own) <= NEAR_ZONE_RATIO * median(others);
 }

@@ -1,8 +1,8 @@
+import type { Member } from '../base/member.js';
 import { nextOnRing, type NodeId, positionAfter } from '../base/node-id.js';
 import { type EngineOptions, usesBridges } from '../context/engine-options.js';
 import type { ZoneLayout } from '../peers/peer-table.js';
 import { ORIGIN_CLASSES } from '../wire/frame.js';
-import type { Candidate } from './candidate.js';
 
 /** Max bridges between two zones. Each carries a share of the origins, and stands by for the others. */
 const MAX_BRIDGES = 3;
@@ -13,14 +13,14 @@ const SUBSCRIBERS_PER_SLOT = 2;
 const ALL_CLASSES = 2 ** ORIGIN_CLASSES - 1;
 
 /** The feeds that a node needs because the cluster has several zones. */
-export interface ZoneFeeds<T> extends ZoneLayout {
+export interface ZoneFeeds extends ZoneLayout {
   /** The predecessor within the zone, which keeps the zone connected, and the far ends of this node's bridges. */
-  readonly required: readonly T[];
+  readonly required: readonly Member[];
   /** The origin classes of each bridge as bits, by its far end. Empty for strategies that do not route by bridges. */
   readonly bridges: ReadonlyMap<NodeId, number>;
 }
 
-export const NO_ZONE_FEEDS: ZoneFeeds<never> = {
+export const NO_ZONE_FEEDS: ZoneFeeds = {
   hasOtherZones: false,
   isAloneInZone: false,
   isBridged: false,
@@ -37,11 +37,11 @@ type Chooser = Pick<EngineOptions, 'id' | 'zone' | 'strategy' | 'subscriptions'>
  * @param rings each zone's other live members in order of id, without observers.
  * @param isAvailable whether a member may be chosen now.
  */
-export function chooseZoneFeeds<T extends Candidate>(
+export function chooseZoneFeeds(
   self: Chooser,
-  rings: ReadonlyMap<string, { readonly items: readonly T[] }>,
-  isAvailable: (member: T) => boolean,
-): ZoneFeeds<T> {
+  rings: ReadonlyMap<string, { readonly items: readonly Member[] }>,
+  isAvailable: (member: Member) => boolean,
+): ZoneFeeds {
   const neighbours = rings.get(self.zone)?.items ?? [];
   const hubs = neighbours.length + 1;
   const zones = [...new Set([self.zone, ...rings.keys()])]
@@ -74,9 +74,9 @@ export function chooseZoneFeeds<T extends Candidate>(
 }
 
 /** Replaces some of the strategy's feeds by the required ones: the last of the same side, local or remote, if possible. */
-export function withRequired<T extends Candidate>(chosen: readonly T[], required: readonly T[], zone: string): T[] {
+export function withRequired(chosen: readonly Member[], required: readonly Member[], zone: string): Member[] {
   const feeds = [...chosen];
-  const isFree = (feed: T, slot: number) => slot > 0 && !required.includes(feed);
+  const isFree = (feed: Member, slot: number) => slot > 0 && !required.includes(feed);
   for (const member of required) {
     if (feeds.includes(member)) continue;
     const isLocal = member.zone === zone;

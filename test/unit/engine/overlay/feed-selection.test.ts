@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { Member } from '../../../../lib/engine/base/member.js';
 import { randomNodeId } from '../../../../lib/engine/base/node-id.js';
 import { STRATEGIES, type Strategy } from '../../../../lib/engine/context/engine-options.js';
-import type { Candidate } from '../../../../lib/engine/overlay/candidate.js';
 import { nextOnRing } from '../../../../lib/engine/base/node-id.js';
 import { PREFERRED_RATIO, ringPredecessor, selectFeeds } from '../../../../lib/engine/overlay/feed-selection.js';
 import { rendezvousScore } from '../../../../lib/engine/overlay/rendezvous.js';
@@ -22,7 +22,7 @@ function clusterOf(zones: Record<string, number>, seed = 1): TestNode[] {
     .toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-function choose(self: TestNode, cluster: readonly TestNode[], strategy: Strategy, count = 5): Candidate[] {
+function choose(self: TestNode, cluster: readonly TestNode[], strategy: Strategy, count = 5): Member[] {
   const candidates = cluster
     .filter(node => node.id !== self.id)
     .map(node => ({ ...node, score: rendezvousScore(self.id, node.id) }));

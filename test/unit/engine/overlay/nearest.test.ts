@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import type { Candidate } from '../../../../lib/engine/overlay/candidate.js';
+import type { Member } from '../../../../lib/engine/base/member.js';
 import { chooseNearest, isZoneNear, isClearlyNearer, nearSlots } from '../../../../lib/engine/overlay/nearest.js';
 import { idOf } from '../../../support/engine/engine-lab.js';
 
 /** A member whose rendezvous score falls with its number: 1 is the best. */
-function member(number: number, zone = 'here', roundTripMs?: number): Candidate {
+function member(number: number, zone = 'here', roundTripMs?: number): Member {
   return { id: idOf(number), zone, score: 1 - number / 1_000, roundTripMs };
 }
 
 const ring = member(999);
 
 /** Numbers of those chosen for four slots, near ones first; `held` are near ones already. */
-function choose(candidates: readonly Candidate[], held: readonly number[] = [], slots = 4): number[] {
+function choose(candidates: readonly Member[], held: readonly number[] = [], slots = 4): number[] {
   const chosen = chooseNearest('here', slots, [...candidates, ring], ring, new Set(held.map(idOf)));
   return chosen.map(({ id }) => Number.parseInt(id.slice(0, 8), 16));
 }
 
 /** Members from `from` up to `to`. */
-function members(from: number, to: number, zone = 'here', roundTripMs?: number): Candidate[] {
+function members(from: number, to: number, zone = 'here', roundTripMs?: number): Member[] {
   return Array.from({ length: to - from + 1 }, (_, i) => member(from + i, zone, roundTripMs));
 }
 
