@@ -6,7 +6,7 @@ import { DATA_OVERHEAD, MAX_FRAME_BYTES } from '../base/limits.js';
 import { Frame } from './frame.js';
 import { MessagePackReader } from './message-pack-reader.js';
 import { MessagePackWriter } from './message-pack-writer.js';
-import { type Segment, segmentOf, segmentOverhead, writeHead, writeZones } from './segment-frame.js';
+import { type Segment, segmentOf, segmentOverhead, writeHead } from './segment-frame.js';
 
 /** Kept free in each datagram for a report request, bytes. */
 const SPARE_BYTES = 2;
@@ -28,7 +28,7 @@ export function writeBatch(
     target.uint(1);
   }
   target.raw(payloads, payloadBytes);
-  writeZones(target, head.zones);
+  if (head.zones !== undefined) target.value(head.zones);
 }
 
 /**

@@ -39,11 +39,8 @@ function isUnicastIpv4(bytes: Uint8Array): boolean {
 }
 
 function isUnicastIpv6(bytes: Uint8Array): boolean {
-  return bytes[0] !== 0xff && !isUnspecified(bytes) && !isMappedIpv4(bytes);
-}
-
-function isUnspecified(bytes: Uint8Array): boolean {
-  return bytes.subarray(0, 16).every(byte => byte === 0);
+  const isUnspecified = bytes.subarray(0, 16).every(byte => byte === 0);
+  return bytes[0] !== 0xff && !isUnspecified && !isMappedIpv4(bytes);
 }
 
 function formatIpv6(bytes: Uint8Array): string {

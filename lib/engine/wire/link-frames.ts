@@ -12,10 +12,7 @@ interface Heartbeat {
   readonly token: number;
   readonly roles: number;
   readonly digest: number;
-}
-
-interface HeartbeatReply extends Heartbeat {
-  /** How long the heartbeat may have waited for the peer, in ms; µs on the wire. */
+  /** In a reply, how long the heartbeat may have waited for the peer, in ms; µs on the wire. */
   readonly waitedMs: number;
 }
 
@@ -37,19 +34,21 @@ interface ReportFrame extends Required<Report> {
 }
 
 /** `[1, token, roles, digest]`, or the reply `[2, token, roles, digest, waited?]`. */
-export function writeHeartbeat(
-  writer: MessagePackWriter,
-  type: number,
-  heartbeat: Heartbeat,
-  waitedMs = 0,
-): Uint8Array {
-  const elements = [type, heartbeat.token, heartbeat.roles, heartbeat.digest];
+export function writeHeartbeat(writer: MessagePackWriter, type: number, heartbeat: Heartbeat): Uint8Array {
+  const { token, roles, digest, waitedMs } = heartbeat;
+  const elements = [type, token, roles, digest];
   if (waitedMs > 0) elements.push(toMicroseconds(waitedMs));
   return writer.frame(elements);
 }
 
-export function readHeartbeat(reader: MessagePackReader): Heartbeat | undefined {
-  const heartbeat = { token: reader.uint(), roles: reader.uint(), digest: reader.uint() };
+/** @param length that of a reply, which is then read to its end. */
+export function readHeartbeat(reader: MessagePackReader, length = 0): Heartbeat | undefined {
+  const heartbeat = {
+    token: reader.uint(),
+    roles: reader.uint(),
+    digest: reader.uint(),
+    waitedMs: reader.optionalUint(length - FIXED_ELEMENTS[Frame.heartbeatReply]!) / 1_000,
+  };
   return reader.failed ? undefined : heartbeat;
 }
 
@@ -72,17 +71,6 @@ export function readReport(reader: MessagePackReader, length: number): ReportFra
     waitedMs: reader.optionalUint(length - FIXED_ELEMENTS[Frame.report]!) / 1_000,
   };
   return reader.failed ? undefined : report;
-}
-
-/** Reads the frame to its end. */
-export function readHeartbeatReply(reader: MessagePackReader, length: number): HeartbeatReply | undefined {
-  const reply = {
-    token: reader.uint(),
-    roles: reader.uint(),
-    digest: reader.uint(),
-    waitedMs: reader.optionalUint(length - FIXED_ELEMENTS[Frame.heartbeatReply]!) / 1_000,
-  };
-  return reader.failed ? undefined : reply;
 }
 
 function toMicroseconds(ms: number): number {

@@ -1,4 +1,4 @@
-import { MAX_FRAME_BYTES } from '../base/limits.js';
+import { MAX_FRAME_BYTES, NO_BYTES } from '../base/limits.js';
 import type { MemberRecord } from '../base/member.js';
 import { NODE_ID_BYTES, type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import { Frame } from './frame.js';
@@ -10,8 +10,6 @@ const MAX_RECORDS = 64;
 
 /** Array header of three bytes, type, `next`. */
 const FRAME_HEAD_BYTES = 3 + 1 + 2 + NODE_ID_BYTES;
-
-const FIRST_PAGE = new Uint8Array(0);
 
 /** Packs the records into as few update frames as possible. */
 export function writeUpdates(
@@ -30,7 +28,7 @@ export function writeUpdates(
 
 /** Requests the members whose ids follow `after`, or the first ones if it is undefined. */
 export function writeMembersRequest(writer: MessagePackWriter, after: NodeId | undefined): Uint8Array {
-  return writer.frame([Frame.membersRequest, after === undefined ? FIRST_PAGE : nodeIdToBytes(after)]);
+  return writer.frame([Frame.membersRequest, after === undefined ? NO_BYTES : nodeIdToBytes(after)]);
 }
 
 /**

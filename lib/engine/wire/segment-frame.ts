@@ -134,12 +134,6 @@ export function writeSegment(writer: MessagePackWriter, segment: Segment): void 
   writePlace(writer, segment);
 }
 
-export function writeZones(writer: MessagePackWriter, zones: readonly string[] | undefined): void {
-  if (zones === undefined) return;
-  writer.array(zones.length);
-  for (const zone of zones) writer.text(zone);
-}
-
 /** Writes the prefix that an origin's messages have in common. */
 export function writeHead(
   writer: MessagePackWriter,
@@ -167,7 +161,7 @@ function writePlace(writer: MessagePackWriter, segment: Segment): void {
   writer.uint(segment.index);
   writer.uint(segment.count);
   writer.bytes(segment.payload);
-  writeZones(writer, segment.zones);
+  if (segment.zones !== undefined) writer.value(segment.zones);
 }
 
 /** Reads what follows the type. False, and the reader has failed, when the frame is malformed. */

@@ -119,14 +119,7 @@ export function readUnicastAck(reader: MessagePackReader, elements = 4): Unicast
 }
 
 export function writeRelayed(writer: MessagePackWriter, { from, to, flags, frame }: Relayed): Uint8Array {
-  writer.reset();
-  writer.array(5);
-  writer.uint(Frame.relayed);
-  writer.bytes(nodeIdToBytes(from));
-  writer.bytes(nodeIdToBytes(to));
-  writer.uint(flags);
-  writer.bytes(frame);
-  return writer.take();
+  return writer.frame([Frame.relayed, nodeIdToBytes(from), nodeIdToBytes(to), flags, frame]);
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
