@@ -111,16 +111,23 @@ export interface ProbeHost {
   isUnconfirmed(id: NodeId): boolean;
 }
 
-interface Probe extends Pick<ProbeResults, 'asked' | 'acks' | 'nacks'> {
-  readonly id: NodeId;
-  /** When the silence began. */
-  readonly since: number;
+/** See `ProbeResults` for the counts. */
+class Probe {
+  asked = 0;
+  acks = 0;
+  nacks = 0;
   /** Helpers that have not answered yet. */
-  readonly awaited: Set<Peer>;
-  round: number;
+  readonly awaited = new Set<Peer>();
+  round = 0;
   /** Nacks end the round no sooner than this: a helper may have begun earlier, for another node. */
-  earliestVerdictAt: number;
-  readonly timer: Timer;
+  earliestVerdictAt = -Infinity;
+
+  /** @param since when the silence began. */
+  constructor(
+    readonly id: NodeId,
+    readonly since: number,
+    readonly timer: Timer,
+  ) {}
 }
 
 /**
@@ -145,17 +152,7 @@ export class FailureDetector {
   /** Probes a member that has not answered since `since`. */
   startProbe(id: NodeId, since: number, now: number): void {
     if (this.probes.has(id) || this.probes.size >= MAX_FAILURE_PROBES) return;
-    const fresh: Probe = {
-      id,
-      since,
-      awaited: new Set(),
-      asked: 0,
-      acks: 0,
-      nacks: 0,
-      round: 0,
-      earliestVerdictAt: now,
-      timer: new Timer(at => this.decide(fresh, at)),
-    };
+    const fresh: Probe = new Probe(id, since, new Timer(at => this.decide(fresh, at)));
     this.probes.set(id, fresh);
     this.host.dial(id, now);
     this.startRound(fresh, now);

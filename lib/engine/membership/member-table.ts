@@ -2,7 +2,7 @@ import { EndpointIndex } from '../base/endpoint-index.js';
 import type { Endpoint } from '../base/endpoint.js';
 import { MAX_CLUSTER_SIZE } from '../base/limits.js';
 import { isLive, Member, type MemberRecord, mergeStatuses, recordHash, supersedes } from '../base/member.js';
-import { type NodeId, positionAfter } from '../base/node-id.js';
+import { nextOnRing, type NodeId, positionAfter } from '../base/node-id.js';
 
 /** Max live members. Leaves room for a deploy that starts all new instances before it stops the old ones. */
 export const MAX_MEMBERS = 2 * MAX_CLUSTER_SIZE;
@@ -162,17 +162,11 @@ export class MemberTable {
    * @param id this node's id, which is not in the table.
    */
   isBeside(id: NodeId, member: Member): boolean {
-    const { ring } = this;
-    const after = this.positionAfter(id);
-    for (const step of [1, -1]) {
-      const nearest = step === 1 ? after : after - 1;
-      for (let i = 0; i <= MAX_LOOKED_PAST && i < ring.length; i++) {
-        const each = ring.at((nearest + i * step) % ring.length)!;
-        if (each === member) return true;
-        if (each.state !== 'suspect') break;
-      }
-    }
-    return false;
+    return ([1, -1] as const).some(step => {
+      let skipped = 0;
+      const isLast = (each: Member) => each === member || each.state !== 'suspect' || ++skipped > MAX_LOOKED_PAST;
+      return nextOnRing(id, this.ring, step, isLast) === member;
+    });
   }
 
   private enter(member: Member, now: number): void {

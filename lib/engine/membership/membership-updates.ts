@@ -1,5 +1,6 @@
 import { isSameStatus, type MemberRecord } from '../base/member.js';
 import type { NodeId } from '../base/node-id.js';
+import { put } from '../base/put.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import { Priority } from '../peers/outbox.js';
@@ -205,9 +206,8 @@ export class MembershipUpdates {
   private spread(id: NodeId, fanout: number, now: number, from?: Peer): void {
     const { items } = this;
     items.delete(id);
-    items.set(id, { id, since: now, knownBy: from === undefined ? [] : [from], isUrgent: fanout > 0 });
+    put(items, id, { id, since: now, knownBy: from === undefined ? [] : [from], isUrgent: fanout > 0 }, MAX_UPDATES);
     this.count++;
-    if (items.size > MAX_UPDATES) items.delete(items.keys().next().value!);
     if (fanout === 0) return;
     // A new update does not wait for the trickle interval of an earlier one.
     if (this.fanout <= 1) this.dueAt = Math.min(this.dueAt, this.lastSentAt + this.pauseMs);

@@ -9,7 +9,7 @@ export const LANES = 32;
 /** Bytes per lane and turn. A longer frame saves up over several turns. */
 export const LANE_QUANTUM_BYTES = 1_200;
 
-export type QueuedFrames = Pick<Fifo<Uint8Array>, 'length' | 'peek' | 'peekLast' | 'forEach'>;
+export type QueuedFrames = Pick<Fifo<Uint8Array>, 'length' | 'peek' | 'peekLast' | 'toArray'>;
 
 const NO_FRAMES: QueuedFrames = new Fifo();
 

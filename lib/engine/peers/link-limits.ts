@@ -47,21 +47,14 @@ export function admit(
 ): Admission {
   if (peer.isObserver)
     return { isAdmitted: links.filter(link => link.isObserver && link !== peer).length < MAX_OBSERVERS };
-  let others = 0;
-  let othersOnRing = 0;
-  let farthest: Peer | undefined;
-  for (const link of links) {
-    if (!link.roles.isSubscriber || link.isObserver || link === peer) continue;
-    others++;
-    if (!link.roles.isRingSubscriber) continue;
-    othersOnRing++;
-    if (farthest === undefined || isFartherBehind(self, link.id, farthest.id)) farthest = link;
-  }
+  const others = links.filter(link => link.roles.isSubscriber && !link.isObserver && link !== peer);
+  const onRing = others.filter(link => link.roles.isRingSubscriber);
   const limit = subscriberLimit(subscriptions);
-  if (!isRingClaim) return { isAdmitted: others < limit && others - othersOnRing < limit - RING_PLACES };
-  if (others < limit) return { isAdmitted: true };
-  if (farthest === undefined || !isFartherBehind(self, farthest.id, peer.id)) return { isAdmitted: false };
-  return { isAdmitted: true, instead: farthest };
+  const hasRoom = others.length < limit;
+  if (!isRingClaim) return { isAdmitted: hasRoom && others.length - onRing.length < limit - RING_PLACES };
+  if (hasRoom) return { isAdmitted: true };
+  const farthest = onRing.reduce((a, b) => (isFartherBehind(self, b.id, a.id) ? b : a), peer);
+  return farthest === peer ? { isAdmitted: false } : { isAdmitted: true, instead: farthest };
 }
 
 /** Whether `a` comes after `b` when one goes up the ring from `self`. */

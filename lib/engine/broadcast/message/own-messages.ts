@@ -75,11 +75,8 @@ export class OwnMessages {
    */
   expire(evicted: number, now: number): void {
     const acceptedBy = now - this.context.options.repairCache.maxAgeMs - CONFIRMATION_MS;
-    let sequence = 0;
-    this.runs.forEach(run => {
-      if (run.at <= acceptedBy) sequence = run.lastSequence;
-    });
-    this.discarded(Math.min(sequence, evicted));
+    const run = this.runs.toArray().findLast(({ at }) => at <= acceptedBy);
+    this.discarded(Math.min(run?.lastSequence ?? 0, evicted));
   }
 
   /** Stops tracking the messages that end by this sequence, as when a peer confirms them. Returns their number. */

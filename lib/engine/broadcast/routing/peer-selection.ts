@@ -52,12 +52,8 @@ export function chooseEagerPeers(
 }
 
 function earliest(times: readonly (Arrivals | undefined)[], slot: number): number {
-  let first = Infinity;
-  for (const peer of times) {
-    const at = peer?.[slot] ?? NaN;
-    if (at < first) first = at;
-  }
-  return first === Infinity ? 0 : first;
+  const arrivals = times.map(peer => peer?.[slot] ?? NaN).filter(Number.isFinite);
+  return arrivals.length === 0 ? 0 : Math.min(...arrivals);
 }
 
 function averageSaving(peer: Arrivals | undefined, slots: readonly number[], best: readonly number[]): number {

@@ -50,9 +50,7 @@ export class ArrivalTimes {
 
   /** Slots at least `ageMs` old, for which no more copies are expected. */
   settledSlots(ageMs: number, now: number): number[] {
-    const slots: number[] = [];
-    for (let slot = 0; slot < TIMED_SEGMENTS; slot++) if (now - this.openedAt[slot]! >= ageMs) slots.push(slot);
-    return slots;
+    return [...this.openedAt.keys()].filter(slot => now - this.openedAt[slot]! >= ageMs);
   }
 }
 

@@ -32,12 +32,8 @@ export function queuedFor(stream: OriginStream, { outbox }: Peer): (frame: Uint8
 
 /** Retransmissions queued for the peer. On a slow link it repeats its NACK before they are sent. */
 export function queuedRepairsOf(stream: OriginStream, peer: Peer): ReadonlySet<number> {
-  const sequences = new Set<number>();
-  peer.outbox.framesIn(Priority.repair, stream.lane).forEach(frame => {
-    const sequence = sequenceIn(stream, frame);
-    if (sequence !== undefined) sequences.add(sequence);
-  });
-  return sequences;
+  const frames = peer.outbox.framesIn(Priority.repair, stream.lane).toArray();
+  return new Set(frames.flatMap(frame => sequenceIn(stream, frame) ?? []));
 }
 
 /** Whether the stream's next segments wait in the queue of its source, so that other peers could only add copies. */
