@@ -53,13 +53,4 @@ export class OneWayDelay {
   resetBaseDelay(): void {
     this.baseDelay.reset();
   }
-
-  /** Call when the path or the peer's clock changes. */
-  reset(): void {
-    this.baseDelay.reset();
-    this.last = NaN;
-    this.lastDifference = NaN;
-    this.noiseMs = 0;
-    this.samples = 0;
-  }
 }

@@ -65,7 +65,9 @@ export class Segment {
 
   /** Sets `payload` from the source bytes. Deferred, because duplicates do not need it. */
   viewPayload(bytes: Uint8Array): void {
-    this.payload = partOf(bytes, this.payloadStart, this.payloadEnd);
+    const { payloadStart: start, payloadEnd: end } = this;
+    const isSmall = end - start < MIN_VIEW_RATIO * bytes.length;
+    this.payload = isSmall ? bytes.slice(start, end) : bytes.subarray(start, end);
   }
 }
 
@@ -74,13 +76,6 @@ export class Segment {
  * count only the part. Higher values would also copy full segments, which slows large messages.
  */
 const MIN_VIEW_RATIO = 1 / 64;
-
-/** A part of a datagram that may be kept for a while. */
-export function partOf(datagram: Uint8Array, start: number, end: number): Uint8Array {
-  if (end - start === datagram.length) return datagram;
-  const isSmall = end - start < MIN_VIEW_RATIO * datagram.length;
-  return isSmall ? datagram.slice(start, end) : datagram.subarray(start, end);
-}
 
 /** Identifies a frame's message within its stream by the sequence of the first segment. */
 export function messageOfSegment(frame: Uint8Array): number {

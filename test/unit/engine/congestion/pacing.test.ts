@@ -427,14 +427,6 @@ describe('the noise of one-way delays', () => {
     feed(delay, true, 69);
     expect(delay.noiseMs).toBe(1);
   });
-
-  it('is measured anew on another path', () => {
-    const delay = new OneWayDelay();
-    feed(delay, true, ...Array.from({ length: 12 }, (_, i) => 10 * (i % 2)));
-    delay.reset();
-    expect(feed(delay, true, 500, 503)).toEqual([0, 3]);
-    expect([delay.isNoiseKnown, delay.noiseMs]).toEqual([false, 0]);
-  });
 });
 
 describe('the run limit', () => {
