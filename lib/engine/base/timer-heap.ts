@@ -101,7 +101,6 @@ export class Timer {
 
   constructor(readonly fire: (now: number) => void) {}
 
-  /** Whether the timer is waiting to fire. */
   get isSet(): boolean {
     return this.position >= 0;
   }

@@ -1,4 +1,3 @@
-/** The measurements of one round. */
 export interface Round {
   readonly ms: number;
   /** The part of `ms` in which the sender was stalled, and which it did not make up for. */

@@ -15,7 +15,6 @@ import { SpeculationBudget } from './speculation-budget.js';
 /** Frame slab size. Trades the number of allocations against the memory that one queued frame retains. */
 const FRAME_SLAB_BYTES = 32_768;
 
-/** State shared by the components of one engine. */
 export class EngineContext {
   readonly timers = new TimerHeap();
   readonly counters = new Counters();

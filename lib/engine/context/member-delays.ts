@@ -30,7 +30,6 @@ export class MemberDelays {
     return this.announcements.size > 0 ? this.announcements.get(id) : undefined;
   }
 
-  /** How many members announce a delay. */
   count(now: number): number {
     return this.announcements.values().reduce((count, { until }) => count + Number(now < until), 0);
   }

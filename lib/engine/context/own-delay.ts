@@ -40,9 +40,7 @@ export class OwnDelay {
   starvedAt = -Infinity;
   /** When the node became swamped. A relapse right after its peers have stopped holding back is no new beginning. */
   swampedSince = 0;
-  /** When it was last swamped. */
   swampedAt = -Infinity;
-  /** When its input was last overdue. */
   overdueAt = -Infinity;
   /** The excuse at `swampedAt`, from which it fades, ms. */
   private peakMs = 0;

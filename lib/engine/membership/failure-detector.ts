@@ -65,7 +65,6 @@ const MIN_NACKS = 2;
 
 /** Results of the indirect probes of a silent member. */
 interface ProbeResults {
-  /** Helpers asked. */
   asked: number;
   /** Helpers that reached the member. */
   acks: number;
@@ -73,7 +72,6 @@ interface ProbeResults {
   nacks: number;
   /** Whether any other live member could act as a helper. */
   readonly hasOthers: boolean;
-  /** Whether the member is already suspect. */
   readonly isSuspected: boolean;
 }
 

@@ -37,7 +37,6 @@ export class IndirectProbes {
     return this.running.size;
   }
 
-  /** Asks the peer to reach the member. */
   request(helper: Peer, id: NodeId): void {
     this.peers.send(helper, Priority.control, writeProbeRequest(this.context.writer, id));
   }

@@ -12,7 +12,6 @@ import { IndirectProbes } from './indirect-probes.js';
 import type { LocalHealth } from './local-health.js';
 import type { Membership } from './membership.js';
 
-/** Receives the verdicts on silent members. */
 export interface LivenessListener {
   /** The peer does not answer us. */
   peerLost(peer: Peer, now: number): void;

@@ -25,7 +25,6 @@ export const RECOVERY_MS = 5_000;
  */
 export const STALL_TIMEOUT_FACTOR = 2;
 
-/** A score that decays over time. */
 class Score {
   private points = 0;
   private countedAt = -Infinity;
@@ -54,7 +53,6 @@ export class LocalHealth {
   /** No verdict before this time, monotonic ms. */
   graceUntil = -Infinity;
 
-  /** Records how late a timer fired. */
   woke(now: number, lateMs: number): void {
     if (lateMs < LATE_TIMER_MS) {
       this.timelyAt = now;

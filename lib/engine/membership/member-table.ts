@@ -32,7 +32,6 @@ export class MemberTable {
   private readonly byId = new Map<NodeId, Member>();
   private readonly ring: Member[] = [];
   private readonly tombstones = new Set<Member>();
-  /** Tombstones in the state `down`. */
   private readonly down = new Set<Member>();
   private readonly byEndpoint = new EndpointIndex<Member>();
   private readonly watchers: LiveWatcher[] = [];

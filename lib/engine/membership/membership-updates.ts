@@ -115,7 +115,6 @@ export class MembershipUpdates {
     this.dueAt = now;
   }
 
-  /** Sends urgent updates if they are due. */
   sendPending(now: number): void {
     if (!this.hasUrgent || now < this.dueAt) return;
     this.forgetOld(now);

@@ -1,7 +1,6 @@
 import { MAX_INCARNATION, type MemberRecord, recordHash } from '../base/member.js';
 import type { EngineOptions } from '../context/engine-options.js';
 
-/** This node's own member record. */
 export class OwnRecord {
   /** This record's part of the digest, cached because every heartbeat needs it. */
   hash: number;

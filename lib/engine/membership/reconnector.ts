@@ -41,7 +41,6 @@ export class Reconnector {
     private readonly dial: (member: Member, now: number) => void,
   ) {}
 
-  /** A member was lost. */
   lost(now: number): void {
     this.context.timers.setEarlier(this.timer, now + this.context.jittered(CONSIDER_MS));
   }

@@ -37,7 +37,6 @@ export function suspicionMs(confirmations: number, possible: number, min: number
 interface SuspicionsHost {
   /** Live members, ourselves included. */
   liveCount(): number;
-  /** Whether we have a session with the member. */
   isPeer(member: Member): boolean;
   /** Whether a packet came from the member after `since`. If so, also sends it the suspicion to refute. */
   hasReceivedSince(member: Member, since: number): boolean;
@@ -47,7 +46,6 @@ interface SuspicionsHost {
 
 interface Suspicion {
   since: number;
-  /** Whether another node has declared the member down. */
   isReportedDown: boolean;
   readonly timer: Timer;
 }

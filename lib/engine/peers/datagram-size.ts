@@ -143,7 +143,6 @@ export class DatagramSize {
     this.raiseAt = -Infinity;
   }
 
-  /** Stops probing. */
   stop(): void {
     this.context.timers.cancel(this.timer);
     this.trial = undefined;
@@ -173,7 +172,6 @@ export class DatagramSize {
     this.missingAtReport = missing;
   }
 
-  /** Records signs of loss. */
   suspect(count: number, now: number): void {
     if (this.largestSent === 0) return;
     this.suspicions += count;

@@ -65,7 +65,6 @@ export class FairQueue {
     return this.lanes[number]?.frames ?? NO_FRAMES;
   }
 
-  /** Bytes that wait in this lane. */
   bytesIn(number: number): number {
     return this.lanes[number]?.bytes ?? 0;
   }

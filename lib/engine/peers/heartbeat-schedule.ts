@@ -55,7 +55,6 @@ export class HeartbeatSchedule {
     return now + this.ringMs(peer, now, 0) + turnMs + Math.min(peer.roundTrip.smoothedMs ?? 0, 2 * turnMs);
   }
 
-  /** A heartbeat or its reply was lost. */
   recordLoss(now: number): void {
     this.lossyUntil = now + LOSSY_INTERVALS * this.options.heartbeat.intervalMs;
   }

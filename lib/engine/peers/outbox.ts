@@ -81,7 +81,6 @@ export class Outbox {
     return this.frames > this.control.length;
   }
 
-  /** Whether control frames wait already. */
   get hasControl(): boolean {
     return this.control.length > 0;
   }
@@ -95,7 +94,6 @@ export class Outbox {
     return this.queueOf(Priority.bulk).frames > 0;
   }
 
-  /** Whether bulk segments are queued with no control or event frames ahead. */
   get isBulkNext(): boolean {
     return this.hasBulk && !this.hasControl && this.queueOf(Priority.event).frames === 0;
   }
@@ -104,7 +102,6 @@ export class Outbox {
     return this.queueOf(Priority.ihave).frames > 0;
   }
 
-  /** How many repairs wait already. */
   get waitingRepairs(): number {
     return this.queueOf(Priority.repair).frames;
   }

@@ -26,7 +26,6 @@ export class ReceiverReports {
     private readonly peers: PeerTable,
   ) {}
 
-  /** `[15]` */
   onRequest(peer: Peer, { session, counter, waitedMs }: Packet, now: number): void {
     const isNew = now - peer.reportRequestedAt >= ACTIVE_SENDER_MS;
     peer.reportRequestedAt = now;

@@ -3,7 +3,6 @@ const SMOOTHING = 1 / 16;
 
 /** How far a link's segments and IHAVEs lag behind the first arrival. A feed that always lags is redundant. */
 export class Timeliness {
-  /** How many samples there were. */
   samples = 0;
   /** Smoothed, ms behind the first; 0 before the first sample. */
   behindMs = 0;
@@ -16,7 +15,6 @@ export class Timeliness {
     this.behindMs += gain * (behindMs - this.behindMs);
   }
 
-  /** Forgets all samples. */
   reset(): void {
     this.samples = 0;
     this.behindMs = 0;

@@ -82,7 +82,6 @@ export class PositionSender {
     this.context.timers.setEarlier(this.sendTimer, now + (isRing ? MAX_RING_DELAY_MS : MAX_DELAY_MS));
   }
 
-  /** Sends the position by that time. */
   sendBy(position: StreamPosition, deadline: number): void {
     this.pending.set(position, false);
     this.context.timers.setEarlier(this.sendTimer, deadline);

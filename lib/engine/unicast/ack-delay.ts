@@ -27,7 +27,6 @@ export function isDelayed(mode: AckMode): boolean {
 /** How long a member may hold back its acks. The strictest unacknowledged message decides. Times are monotonic ms. */
 export class AckAllowance {
   mode: AckDelay = 'normal';
-  /** When the mode last ceased to be `deferred`. */
   private deferredUntil = -Infinity;
   /** The stream offsets at which the last normal and the last delayed message end. */
   private normalUntil = 0;

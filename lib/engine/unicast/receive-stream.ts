@@ -67,7 +67,6 @@ export class ReceiveStream {
     return isDue;
   }
 
-  /** Makes a pending ack due at once. */
   expediteAck(now: number): void {
     if (this.ackAt < Infinity) this.ackAt = now;
   }

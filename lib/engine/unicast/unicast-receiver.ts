@@ -22,7 +22,6 @@ interface ReceiverHost {
 /** The receiving direction of a connection. Raises the member's messages, and acknowledges data on the path that it took. */
 export class UnicastReceiver {
   readonly parser: MessageParser;
-  /** When data was last received. */
   receivedAt = -Infinity;
   readonly stream: ReceiveStream;
   /** The relay that brought the last data, if any. */

@@ -5,7 +5,6 @@ import type { MessagePackWriter } from './message-pack-writer.js';
 
 export const PATH_TOKEN_BYTES = 8;
 
-/** The report request frame, `[15]`. */
 export const REPORT_REQUEST = Uint8Array.of(0x91, Frame.reportRequest);
 
 interface Heartbeat {
@@ -52,7 +51,6 @@ export function readHeartbeat(reader: MessagePackReader, length = 0): Heartbeat 
   return reader.failed ? undefined : heartbeat;
 }
 
-/** `[16, session, counter, received, arrived, window, waited?]` */
 export function writeReport(writer: MessagePackWriter, report: ReportFrame): Uint8Array {
   const { session, counter, received, arrivedAt, window, waitedMs } = report;
   const elements = [Frame.report, session, counter, received, toMicroseconds(arrivedAt), window];

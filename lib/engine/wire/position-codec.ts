@@ -54,7 +54,6 @@ export function readPositionRecord(reader: MessagePackReader): PositionRecord | 
   return { id, boot, highest, ageMs, settled, expired, baseline, isExact, isTracked: (flags & TRACKED) !== 0 };
 }
 
-/** `[20, page, [record...]]` */
 export function writePositions(
   writer: MessagePackWriter,
   pageId: number,
@@ -84,7 +83,6 @@ interface PositionsAck {
   readonly received: number;
 }
 
-/** `[21, page, memberFor, received]` */
 export function writePositionsAck(writer: MessagePackWriter, ack: PositionsAck): Uint8Array {
   return writer.frame([Frame.positionsAck, ack.pageId, ack.memberForMs, ack.received]);
 }

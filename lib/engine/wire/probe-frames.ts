@@ -3,12 +3,10 @@ import { Frame } from './frame.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
 
-/** `[13, id]` */
 export function writeProbeRequest(writer: MessagePackWriter, id: NodeId): Uint8Array {
   return writer.frame([Frame.probeRequest, nodeIdToBytes(id)]);
 }
 
-/** `[14, id, reached]` */
 export function writeProbeResult(writer: MessagePackWriter, id: NodeId, isReached: boolean): Uint8Array {
   return writer.frame([Frame.probeResult, nodeIdToBytes(id), isReached ? 1 : 0]);
 }

@@ -58,7 +58,6 @@ export class Segment {
   payloadEnd = 0;
   zones: readonly string[] | undefined = undefined;
 
-  /** The frame's last sequence. */
   get last(): number {
     return this.sequence + (this.span - 1);
   }
@@ -150,7 +149,6 @@ export function writeContinuation(writer: MessagePackWriter, segment: Segment): 
   writePlace(writer, segment);
 }
 
-/** Writes the sequence, index, count, payload and zones. */
 function writePlace(writer: MessagePackWriter, segment: Segment): void {
   writer.uint(segment.sequence);
   writer.uint(segment.index);

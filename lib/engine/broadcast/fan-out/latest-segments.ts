@@ -39,7 +39,6 @@ export class LatestSegments {
     this.arrivedAt = now;
   }
 
-  /** `[29, digest, tag, sequence, ...]` */
   frame(hasDigest: boolean): Uint8Array {
     const segments = this.streamsNamed.flatMap(({ tag, fannedOut }) => [tag, fannedOut]);
     return this.context.writer.frame([Frame.latest, hasDigest ? this.digest() : NO_DIGEST, ...segments]);

@@ -38,7 +38,6 @@ export class Reassembly {
   constructor(
     private readonly maxMessageBytes: number,
     private readonly counters: Counters,
-    /** Called when a partial message is abandoned. */
     private readonly onGivenUp: (message: IncompleteMessage) => void,
     /** Called once for a message that is too large or contradicts itself. */
     private readonly onRefused: (stream: OriginStream, zones: readonly string[] | undefined) => void,

@@ -277,7 +277,6 @@ export class BroadcastTree {
     this.updateLazyPeers(stream, now);
   }
 
-  /** Grafts the pruned link with the highest positive gain. */
   private graftLeader(pruned: readonly StreamLink[], now: number): void {
     const [leader] = pruned.filter(link => graftGainMs(link) > 0).sort((a, b) => graftGainMs(b) - graftGainMs(a));
     if (leader !== undefined) this.graft(leader, now);

@@ -109,7 +109,6 @@ export class LargeMessages {
     }
   }
 
-  /** Handles the offer of a message of `count` segments. */
   onOffer(stream: OriginStream, peer: Peer, first: number, count: number, kind: number | undefined, now: number): void {
     if (count < 1 || count > MAX_SEGMENT_COUNT || stream.isOwn) return;
     const link = stream.link(peer);
@@ -215,7 +214,6 @@ export class LargeMessages {
     return message;
   }
 
-  /** Handles the stall timer. */
   private stalled(stream: OriginStream, message: LargeMessage, now: number): void {
     if (stream.window.settled >= message.last) return;
     // On a full link the message is queued behind those that keep arriving, and another source would only add copies.

@@ -6,7 +6,6 @@ import { type IhaveEntry, writeIhaves } from '../../wire/ihave-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 
 interface StreamStart extends IhaveEntry {
-  /** When the position was first sent. */
   readonly sentAt: number;
 }
 

@@ -62,7 +62,6 @@ export class Comparison {
   behindMs: number | undefined;
   /** Mean deviation of that, ms. */
   deviationMs = 0;
-  /** IHAVEs compared. */
   count = 0;
 
   /** Adds a lag sample, ms; negative if the peer was ahead. */

@@ -63,7 +63,6 @@ export class DedupeWindow {
     return this.settled < this.highest;
   }
 
-  /** Marks the sequence as arrived. */
   add(sequence: number, now: number): 'new' | 'duplicate' | 'old' {
     if (sequence > this.highest) this.announce(sequence, now);
     else if (sequence <= this.floor) return 'old';

@@ -16,7 +16,6 @@ const INTERVAL_GAIN = 1 / 8;
 
 /** A stream's newest large message in flight. */
 export class LargeMessage {
-  /** Whether the message was offered to the links. */
   isOffered = false;
   /** Graft attempts since the last segment. */
   grafts = 0;

@@ -88,7 +88,6 @@ export class SegmentCache {
     return number !== undefined && this.entries.isSkipped(number);
   }
 
-  /** Performs the deferred copy. */
   settle(): void {
     if (this.run === undefined) return;
     this.store.set(this.run.subarray(this.runStart, this.runEnd), this.runPlace);
