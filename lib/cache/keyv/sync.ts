@@ -6,9 +6,9 @@ import { endsWithin, pause, type Peer, RETRY_MS, SILENCE_MS } from './peer.js';
 import { REQUEST_TIMEOUT_MS, type ReplicaSet, type Rows, type StreamEnd } from './replica-set.js';
 import type { Row } from './row.js';
 
-/** The event loop gets a turn after this many rows or bytes of a listing. */
-const ROWS_PER_TURN = 1_000;
-const BYTES_PER_TURN = 524_288;
+/** The event loop gets a turn after this many rows or bytes of a listing. Cold code takes ten times as long for them. */
+const ROWS_PER_TURN = 250;
+const BYTES_PER_TURN = 262_144;
 
 /** What a replica asks for, beyond what the other knows it to lack. */
 export interface SyncScope {
