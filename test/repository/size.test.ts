@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 
 /** Lower a limit after a deletion. Raise one only for a new feature, in a commit of its own. */
 const LIMITS = [
-  { part: 'runtime', lines: 24_851, numbers: 514 },
-  { part: 'engine', lines: 18_749, numbers: 751 },
+  { part: 'runtime', lines: 24_790, numbers: 514 },
+  { part: 'engine', lines: 18_655, numbers: 750 },
   { part: 'cache', lines: 9_374, numbers: 147 },
   { part: 'nest', lines: 6_099, numbers: 52 },
   { part: 'adapters', lines: 3_272, numbers: 54 },
