@@ -24,9 +24,10 @@ vitest.describe('in Keyv 5', () => keyvTestSuite(vitest, Keyv5, () => new GwyhKe
 // The suite has no release for Keyv 6, whose deleteMany() gives a result for each key, with any store.
 const OUTDATED = '.deleteMany([keys]) with nonexistent keys resolves to false';
 
+const itUnlessOutdated = (title, test) => title !== OUTDATED && vitest.it(title, test);
+
 vitest.describe('in Keyv 6', () => {
-  const it = (title, test) => title !== OUTDATED && vitest.it(title, test);
-  keyvTestSuite({ ...vitest, it }, Keyv, () => new GwyhKeyvStore(node));
+  keyvTestSuite({ ...vitest, it: itUnlessOutdated }, Keyv, () => new GwyhKeyvStore(node));
 
   vitest.it('.deleteMany([keys]) says of each key whether it existed', async ({ expect }) => {
     const keyv = new Keyv({ store: new GwyhKeyvStore(node) });
