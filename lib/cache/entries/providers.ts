@@ -25,8 +25,10 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
   const byClass = new WeakMap<object, WeakMap<ProviderName, MethodIdentity>>();
   // Most methods have one identity, whose hits then need no lookup.
   let last: { provider: ProviderName; type: Function; method: MethodIdentity } | undefined;
-  // The depth separates an override from the method that it calls through `super`.
-  const declaration = `${chainOf(prototype).length}.${String(name)}`;
+  // The declaring class separates an override from the method that it calls through `super`. Mixins may share a name.
+  const owner = prototype.constructor.name;
+  const depth = chainOf(prototype).filter(each => each !== prototype && each.constructor?.name === owner).length;
+  const declaration = `${owner}${depth || ''}.${String(name)}`;
   Object.defineProperty(prototype, PROVIDER_ORIGIN, { value: undefined, writable: true });
   declaring.add(prototype);
   return (instance, providers) => {
@@ -37,7 +39,7 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
     if (last?.provider === provider && last.type === type) return last.method;
     const create = () => ({
       id: ++lastId,
-      name: `${provider.text} ${type.name} ${declaration}`,
+      name: `${provider.text}${type.name} ${declaration}`,
       doubt: provider.doubt,
     });
     const method = byClass.getOrInsertComputed(type, () => new WeakMap()).getOrInsertComputed(provider, create);

@@ -48,10 +48,16 @@ export function originsIn(modules: ModulesContainer): () => (readonly [unknown, 
   return () => {
     const texts = new Map(eagerModules.flatMap(textsIn));
     const namesakes = Map.groupBy(texts.values(), text => text);
-    return Array.from(pathsOfOrigins(modules), ([origin, paths]) => {
+    const all = Array.from(pathsOfOrigins(modules), ([origin, paths]) => {
       const parts = [...paths].flatMap(path => path.split(':')).map(id => texts.get(id));
-      const text = parts.join(' ');
+      return { origin, parts, className: classNameOf(origin) };
+    });
+    const byClass = Map.groupBy(all, ({ className }) => className);
+    return all.map(({ origin, parts, className }) => {
+      const text = `${parts.join(' ')} `;
       if (parts.includes(undefined)) return [origin, { text, doubt: 'lazy' }];
+      // Its class identifies it, also to a replica that has it in another module, or runs release 0.16.0.
+      if (byClass.get(className)!.length === 1) return [origin, { text: '', doubt: undefined }];
       return [origin, { text, doubt: parts.some(part => namesakes.get(part!)!.length > 1) ? 'same-name' : undefined }];
     });
   };
@@ -67,6 +73,15 @@ function pathsOfOrigins(modules: ModulesContainer): Map<unknown, Set<string>> {
     for (const [consumerId, origin] of [...(origins.get(wrapper) ?? []), [undefined, wrapper.instance]])
       paths.getOrInsert(origin, new Set()).add(consumerId === undefined ? wrapper.id : `${wrapper.id}:${consumerId}`);
   return paths;
+}
+
+function classNameOf(origin: unknown): string | undefined {
+  try {
+    return Object.getPrototypeOf(Object(origin))?.constructor?.name;
+  } catch {
+    // A proxy of a per-request provider may refuse inspection outside a request.
+    return undefined;
+  }
 }
 
 /** By id. `name` is that of the class, if the provider has one. */
