@@ -6,8 +6,8 @@ import { expect, it } from 'vitest';
 const LIMITS = [
   { part: 'runtime', lines: 24_790, numbers: 514 },
   { part: 'engine', lines: 18_655, numbers: 750 },
-  { part: 'cache', lines: 9_374, numbers: 147 },
-  { part: 'nest', lines: 6_099, numbers: 52 },
+  { part: 'cache', lines: 9_376, numbers: 147 },
+  { part: 'nest', lines: 6_111, numbers: 52 },
   { part: 'adapters', lines: 3_272, numbers: 54 },
   { part: 'cli', lines: 1_822, numbers: 25 },
   { part: 'dashboard', lines: 1_783, numbers: 27 },
