@@ -3,10 +3,7 @@ import { parse } from 'dotenv';
 import { CommandError, Exit } from './exit.js';
 import { messageOf, printError } from './output.js';
 
-/**
- * Copies the `GWYH_*` variables of the files to the environment. As with Node.js's own `--env-file`, the environment
- * wins over the files, and a later file over an earlier one.
- */
+/** Copies the files' `GWYH_*` variables. As in Node.js, the environment wins, and a later file over an earlier one. */
 export function loadEnvFiles(paths: readonly string[], environment: NodeJS.ProcessEnv): void {
   const variables = new Map(paths.flatMap(readVariables));
   for (const [name, value] of variables) environment[name] ??= value;

@@ -1,6 +1,5 @@
 export const Exit = { ok: 0, failed: 1, usage: 2, unreachable: 3 } as const;
 
-/** Ends the command with a message and an exit code. */
 export class CommandError extends Error {
   constructor(
     message: string,

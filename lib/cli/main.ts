@@ -34,10 +34,7 @@ const program = new Command('nestjs-gwyh')
 
 type Run = (...values: never[]) => number | Promise<number>;
 
-/**
- * Commands are loaded on demand, because only some need Nest. Each is the export of its name, and gets its arguments,
- * then the flags.
- */
+/** Loads a command on demand, as only some need Nest. The export of its name gets the arguments, then the flags. */
 function command<Name extends string>(
   name: Name,
   description: string,

@@ -2,7 +2,6 @@ import type { CacheFigures, CacheView, Figures, Overview, ServiceView, Workload 
 import { History, STEP_MS } from './history.js';
 import type { ChartedCache, ChartedOverview, ChartedService } from './snapshot.js';
 
-/** The charts of the services and their caches. */
 export class OverviewHistory {
   private readonly services = new History<{ handled: Figures; sent: Figures; workload: Workload }>();
   private readonly caches = new History<CacheFigures>();

@@ -1,7 +1,6 @@
 import type { ProbeArrival } from '../runtime/index.js';
 import type { ProbeView } from './snapshot.js';
 
-/** A probe that has been sent, and where it has arrived. */
 export class Probe {
   /** By member id. */
   readonly arrivals = new Map<string, ProbeArrival>();
@@ -14,7 +13,6 @@ export class Probe {
     private readonly targets: ReadonlySet<string>,
   ) {}
 
-  /** Takes the arrivals that a member has reported. */
   record(memberId: string, reported: readonly ProbeArrival[]): void {
     const arrival = reported.find(({ id }) => id === this.id);
     if (arrival !== undefined) this.arrivals.set(memberId, arrival);

@@ -34,7 +34,6 @@ export interface Series {
   readonly metricName?: string;
 }
 
-/** A metric with all its series. */
 export interface Family {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';

@@ -47,11 +47,7 @@ export interface CacheTrend {
   readonly untimedFlushes: Counts;
 }
 
-/**
- * Adds a member's latest status to its trends. Undefined if it reports no caches.
- *
- * @param first the status from which rates are measured.
- */
+/** Adds a member's latest status to its trends, with rates since `first`. Undefined if it reports no caches. */
 export function followCaches(
   last: NodeStatus,
   first = last,

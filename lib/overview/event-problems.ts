@@ -9,7 +9,6 @@ const ABSENT_MS = 2_000;
 /** From this age of its oldest event, a backlog is a problem. */
 const AGEING_MS = 10_000;
 
-/** The rates of each service, by its name. */
 type ServiceRates = ReadonlyMap<string, readonly Rates[]>;
 
 /** What is wrong with the events that a service handles and emits. Causes come before their consequences. */

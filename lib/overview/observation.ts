@@ -2,7 +2,6 @@ import { type MemberInfo, type NodeStatus, type PatternInfo, UNKNOWN_SERVICE } f
 import type { CacheTrend } from './cache-trends.js';
 import type { Rates } from './rates.js';
 
-/** What a tool has learned of one member. */
 export interface Observation {
   readonly member: Pick<MemberInfo, 'id' | 'address' | 'zone' | 'tags' | 'state' | 'service' | 'host'>;
   /** The latest one, however old. */

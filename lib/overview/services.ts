@@ -15,11 +15,7 @@ import { measureWorkloads } from './workloads.js';
 /** Max problems of a service, besides those of its replicas. */
 const MAX_PROBLEMS = 6;
 
-/**
- * Groups members into services. Those that left gracefully are no longer replicas.
- *
- * @param hidden patterns that are neither listed nor counted in any figure. Their problems are still found.
- */
+/** Groups members into services, without those that have left. `hidden` patterns count only for problems. */
 export function summarize(members: readonly Observation[], hidden: ReadonlySet<string> = new Set()): Overview {
   const names = namesOf(members);
   const groups = Map.groupBy(

@@ -33,7 +33,6 @@ export class Coalescer<T> {
     else this.reportPending();
   }
 
-  /** Emits what is pending now. */
   readonly reportPending = (): void => {
     const { pending } = this;
     if (pending === undefined) return;

@@ -20,10 +20,7 @@ interface SetupWarning {
   readonly message: string;
 }
 
-/**
- * How this package writes to an application's logger: it escapes control characters, appends the code to each warning,
- * and omits muted ones.
- */
+/** Writes to the application's logger: escapes control characters, appends warning codes, and omits muted warnings. */
 export class Log {
   readonly #target: Target;
   readonly #muted: readonly string[];

@@ -18,11 +18,7 @@ const CHARACTER = /\p{RI}{2}|.(?:[\p{M}\p{Emoji_Modifier}\u{E0020}-\u{E007F}]|\u
 /** Enough UTF-16 code units to see whether the last character goes on. */
 const LOOKAHEAD = 4;
 
-/**
- * The whole characters at the start of a text that fit a size. `Intl.Segmenter` crashes builds of Node.js that lack its data.
- *
- * @param sizeOf measures a text. Default: its `length`.
- */
+/** The whole characters at a text's start that fit. Avoids `Intl.Segmenter`, which crashes builds without its data. */
 export function cutText(text: string, maxSize: number, sizeOf = (part: string): number => part.length): string {
   if (text.length <= maxSize && sizeOf(text) <= maxSize) return text;
   let size = 0;

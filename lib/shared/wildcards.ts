@@ -12,10 +12,7 @@ interface Branch {
   tails?: number[];
 }
 
-/**
- * Finds the values whose patterns match a name, in a time that does not grow with their number. As in NATS, `*` matches
- * one token and a final `>` matches one or more.
- */
+/** Finds the values whose NATS-style patterns match a name, in a time that does not grow with their number. */
 export class PatternIndex<Value> {
   private readonly root: Branch = {};
   private readonly values: Value[] = [];
@@ -64,7 +61,6 @@ function collect(branch: Branch | undefined, name: string, start: number, positi
   if (branch?.ends !== undefined) positions.push(...branch.ends);
 }
 
-/** Returns a test for names. */
 export function compilePattern(pattern: string): (name: string) => boolean {
   const index = PatternIndex.of([pattern], String);
   return name => index.find(name).length > 0;

@@ -1,9 +1,6 @@
 import type { RandomFill } from '../engine/index.js';
 
-/**
- * A seeded source of randomness for simulations: sfc32 (Chris Doty-Humphrey, "PractRand"), fast and long enough for
- * any run. Not for keys that matter.
- */
+/** Fast randomness for simulations, and not for real keys: sfc32 (Chris Doty-Humphrey, "PractRand"). */
 export class SeededRandom {
   private a: number;
   private b: number;

@@ -317,7 +317,6 @@ export class VirtualNetwork implements DatagramNetwork {
     return promise;
   }
 
-  /** Allocates an ephemeral port. */
   private freePort(address: string): number {
     do this.nextPort = this.nextPort === 65_535 ? FIRST_FREE_PORT : this.nextPort + 1;
     while (this.hosts.of({ address, port: this.nextPort }).listener !== undefined);

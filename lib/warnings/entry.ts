@@ -8,7 +8,6 @@ export interface WarningEntry {
   readonly see?: string;
 }
 
-/** One entry for each code of an area. */
 export type Entries<Area extends string> = Readonly<
   Record<Extract<WarningCode, `GWYH_${Area}_${string}`>, WarningEntry>
 >;

@@ -10,10 +10,7 @@ const BEYOND_LATIN1 = /[\u0100-\uffff]/;
 /** A Set throws beyond this size. */
 const MAX_OBJECTS = 2 ** 24;
 
-/**
- * The default `sizeOf`: estimates the memory of a value and of all that it refers to. Runs no getters, and cannot see
- * private fields. Stops counting beyond `limit`.
- */
+/** The default `sizeOf`. Runs no getters, cannot see private fields, and stops counting beyond `limit`. */
 export function estimateBytes(value: unknown, limit: number, { willBeCopied = false } = {}): number {
   // A Set also iterates over what is added meanwhile, so neither cycles nor depth are a problem.
   const objects = new Set<object>();

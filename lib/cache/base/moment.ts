@@ -1,6 +1,5 @@
 let sequence = 0;
 
-/** When something began. */
 export interface Moment {
   /** On the node's clock. */
   readonly at: number;

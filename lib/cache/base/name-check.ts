@@ -12,10 +12,7 @@ const TAG_PARAMETERS =
   ' In @GwyhCached(), "tags" gets the result and then the arguments: (result, id) => [...]. In @GwyhInvalidates(), ' +
   'it gets only the arguments: id => [...].';
 
-/**
- * Returns the text that shows that different calls may have built this name, such as `undefined`.
- * @param omitted how many parts may be `undefined`, because they stand for omitted arguments.
- */
+/** The text, such as `undefined`, that hints that other calls share the name. `omitted` parts may be undefined. */
 export function findMark(name: string, omitted = 0): string | undefined {
   // Quicker than the patterns, and every read comes here.
   const objectMark = name.includes('[object ') ? OBJECT_MARK.exec(name)?.[0] : undefined;

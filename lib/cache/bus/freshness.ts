@@ -9,10 +9,7 @@ const SLOW_GAP_MS = 1_000;
 export type FreshnessReport = Pick<CacheStatus, 'state' | 'lostAddresses' | 'lostNames'>;
 
 // See docs/internals/protocol/cache.md.
-/**
- * How current the caches of a node are: current, behind or partitioned. A value is hidden while a gap is open that is
- * newer than the value's load.
- */
+/** Whether the caches are current, behind or partitioned. See "Being behind" in docs/internals/protocol/cache.md. */
 export class Freshness implements GapListener {
   private readonly gaps = new Map<object, OpenGap>();
   /** Sequence numbers: values from before the first are hidden, and those from before the second for good. */
@@ -49,10 +46,7 @@ export class Freshness implements GapListener {
     return applies && expiresAt <= this.node.clock.now();
   }
 
-  /**
-   * Whether a value whose load began at `since` must not be served.
-   * @param readSequence from `waitFor()`. The gaps that have opened during that wait do not concern its read.
-   */
+  /** Whether a value loaded from `since` on is hidden. Ignores gaps newer than `readSequence`, from `waitFor()`. */
   hides(since: Moment, readSequence?: number): boolean {
     if (this.hiddenBefore === 0 || since.sequence > this.hiddenBefore) return false;
     if (readSequence === undefined || since.sequence < this.expiredBefore) return true;

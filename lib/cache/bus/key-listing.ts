@@ -42,10 +42,7 @@ export async function collectKeys(node: GwyhNode, tag: string, members: readonly
   return keys;
 }
 
-/**
- * Asks each member for an empty list, and resolves with whether all have answered. A reply's preamble brings the
- * invalidations that its sender has made so far, or opens a gap.
- */
+/** Resolves with whether all members answer an empty question. A reply brings its invalidations, or opens a gap. */
 export async function hearFromAll(node: GwyhNode, timeoutMs: number): Promise<boolean> {
   if (node.members().length === 0) return true;
   const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };

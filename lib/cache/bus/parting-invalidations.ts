@@ -10,10 +10,7 @@ const EXIT_MS = 1_000;
 /** Further invalidations of one member are applied only once. */
 const MAX_PER_MEMBER = 100_000;
 
-/**
- * A member that leaves in the middle of a write goes on writing until its process ends, and can no longer say so. What
- * it has invalidated for that write is therefore invalidated again here, once it has gone.
- */
+/** Repeats a member's parting invalidations once it has gone. See "Open writes" in docs/internals/protocol/cache.md. */
 export class PartingInvalidations {
   private readonly byMember = createMemberTable<Target[]>();
 

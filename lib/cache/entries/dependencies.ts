@@ -34,7 +34,6 @@ export function splitTags(all: readonly string[]): { tags: string[]; keysRead: s
   };
 }
 
-/** The tags that the invalidation of a key or tag covers. */
 export function tagsCoveredBy({ kind, id }: Invalidation): [own: string, any: string] {
   return kind === 'key' ? [keyTag(id), ANY_KEY] : [id, ANY_TAG];
 }

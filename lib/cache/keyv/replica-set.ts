@@ -20,7 +20,6 @@ export type RequestName = 'push' | 'fetch' | 'sync';
 /** A `stranger` has no store of this service. */
 export type StreamEnd = 'complete' | 'stranger' | 'failed';
 
-/** What the replication needs of the store. */
 export interface Rows {
   readonly table: RowTable;
   receive(row: Row): void;

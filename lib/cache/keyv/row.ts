@@ -3,12 +3,7 @@ import type { Moment } from '../base/moment.js';
 import type { Snapshot } from '../values/snapshot.js';
 import type { EncodedValue } from '../values/value-codec.js';
 
-/**
- * Orders the changes of one key in the same way on all replicas. The fields are compared in turn.
- *
- * A write takes a new `stamp`. A fill keeps the stamp of what it replaces, and takes a new `turn`. So a fill loses
- * against every write that it has not seen, whichever arrives first.
- */
+/** Orders a key's changes in the same way on all replicas. See "Versions" in docs/internals/protocol/store.md. */
 export interface Version {
   readonly stamp: number;
   readonly turn: number;

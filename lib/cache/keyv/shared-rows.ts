@@ -21,10 +21,7 @@ const ANNOUNCED_MS = 12 * REQUEST_TIMEOUT_MS;
 
 const byNode = new WeakMap<object, SharedRows>();
 
-/**
- * The rows of all Keyv stores of a node. Applies what the replicas send, and what other services invalidate. Only
- * loaded values are ever dropped for a doubt.
- */
+/** The rows of all Keyv stores of a node. Only loaded values are ever dropped for a doubt. */
 export class SharedRows implements Subscriber, Rows {
   readonly topic = 'keyv';
   readonly table: RowTable;
@@ -173,10 +170,7 @@ export class SharedRows implements Subscriber, Rows {
     return true;
   }
 
-  /**
-   * A replica's invalidation precedes its later events and requests, which its pushed row may not. A read then fetches
-   * the value.
-   */
+  /** Notes a replica's invalidation, which can arrive before its row. A read then fetches the value. */
   private announce({ kind, id, digest, source }: Invalidation, writer: MemberId): void {
     const [, stamp, turn] = source!;
     const held = this.table.peek(id);

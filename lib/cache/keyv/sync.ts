@@ -38,14 +38,10 @@ interface Greeting {
 export interface Exchange {
   /** Resolves with whether all rows have come. Never rejects. */
   done: Promise<boolean>;
-  /** How many replies have come. */
   replies: number;
 }
 
-/**
- * Makes two replicas known to each other, and sends one the rows that it may lack. This is the only repair: it serves a
- * new replica, one that was paused or cut off, and those that a writer has not reached before it died.
- */
+/** Sends a replica the rows that it may lack. See "Repair" in docs/internals/protocol/store.md. */
 export class Sync {
   /** Whether this replica has got its first copy, or has given that up. */
   hasCopy = false;

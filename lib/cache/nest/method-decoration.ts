@@ -36,7 +36,6 @@ interface Injected {
 
 type Target = [prototype: object, name: string | symbol, descriptor: PropertyDescriptor];
 
-/** A call of a decorated method. */
 export interface Call {
   readonly cache: GwyhCache;
   /** Names the decorator and the method in messages. */
@@ -148,7 +147,6 @@ function missingCacheError(label: string): GwyhError {
   );
 }
 
-/** Whether one of the provider's methods has the decorator. */
 export function hasDecorator(provider: unknown, decorator: Decorator): boolean {
   return chainOf(provider).some(each => decoratedPrototypes[decorator].has(each));
 }

@@ -5,10 +5,7 @@ import { isObject, isPlainObject } from '../base/difference.js';
 
 export const BUILT_IN = /\{\s*\[native code\]\s*\}$/;
 
-/**
- * A `#private` member as it is written, and as TypeScript, SWC, Babel and esbuild compile it for older targets. SWC's
- * minifier leaves only the text of an error.
- */
+/** A `#private` member, as written or as compilers emit it. SWC's minifier leaves only the text of an error. */
 const PRIVATE_MEMBER = /\bthis\.#|\w\.#\w|_classPrivate|_class_private_|__privateAdd|same private elements twice/;
 
 /** A minifier renames those helpers. What remains is that two calls get the instance and the same table: `a(this,t)`. */

@@ -7,10 +7,7 @@ import { childrenOf, isConstant } from './classes.js';
 const LAST_RESORT = 'Cache plain data, or set "distribute: false".';
 const BUILT_INS = new Set(['Object', 'Array', 'Date', 'Map', 'Set', 'RegExp', 'ArrayBuffer']);
 
-/**
- * Says which part of a value has not arrived the same, and gives the remedy. Shows no data.
- * @param arrivedValue undefined if there was no trial, or it has failed as a whole.
- */
+/** Names the part that has changed, and the remedy, but no data. `arrivedValue` is undefined if nothing arrived. */
 export function describeObstacle(value: unknown, arrivedValue: unknown, classes: ClassList): string {
   const seen = new Set<unknown>();
   let firstMendable: string | undefined;

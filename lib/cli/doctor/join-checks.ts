@@ -54,11 +54,7 @@ export function checkHandshake(
   );
 }
 
-/**
- * An instance with a wrong key is no member, so only the seed list reveals it.
- *
- * @param seeds those that are no member's address. Each may still be another address of a member.
- */
+/** Only `seeds` reveal an instance with a wrong key. None is a member's known address, but each may be another one. */
 export async function checkOtherSeeds(
   seeds: readonly string[],
   answers: (seed: string) => Promise<boolean>,

@@ -35,11 +35,7 @@ export function drawCharts<Field extends string>(
   });
 }
 
-/**
- * Draws into the paths of a 100 by 100 image, from zero to the largest value, which it returns.
- *
- * @param compared a second curve on the same scale.
- */
+/** Draws into a 100 by 100 image, from zero to the largest value, which it returns. `compared` is a second curve. */
 export function drawChart<Field extends string>(
   svg: Element,
   history: Points<Field>,

@@ -43,7 +43,6 @@ export function setChildren(parent: Element, tag: string, texts: readonly string
   return children;
 }
 
-/** Fills an empty element from a template of the page. */
 export function fillFrom(templateId: string, element: Element): void {
   if (element.childElementCount === 0) element.append(byId<HTMLTemplateElement>(templateId).content.cloneNode(true));
 }

@@ -1,7 +1,6 @@
 import type { Problem } from '../snapshot.js';
 import { setChildren } from './elements.js';
 
-/** One child for each problem, in the colour of its level. */
 export function drawProblems(parent: Element, tag: string, problems: readonly Problem[]): void {
   const texts = problems.map(({ text }) => text);
   setChildren(parent, tag, texts).forEach((item, i) => {

@@ -13,10 +13,7 @@ export function writeAddress(endpoint: Endpoint, into: Uint8Array): boolean {
   return true;
 }
 
-/**
- * Parses an address into 16 bytes, or returns undefined if it is invalid. An IPv6 scope (`%eth0`) is dropped: it names
- * a local interface and has two spellings for the same peer.
- */
+/** Returns 16 bytes, or undefined if invalid. Drops an IPv6 scope (`%eth0`), which is local and has two spellings. */
 export function addressToBytes(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(16);
   const scope = text.indexOf('%');

@@ -29,10 +29,7 @@ export class Backpressure {
 
   constructor(private readonly peers: PeerTable) {}
 
-  /**
-   * @param isLarge whether the message is offered instead of flooded.
-   * @param zones the zones that the message is restricted to, if it is.
-   */
+  /** `isLarge` means offered instead of flooded. `zones` are those of a restricted message. */
   canSend(own: OriginStream, isLarge: boolean, zones: readonly string[] | undefined, now: number): boolean {
     let open = 0;
     let full = 0;

@@ -10,10 +10,7 @@ export const DELAY_WINDOW_MS = 60_000;
 const SMOOTHING = 1 / 16;
 const NOISE_SAMPLES = 10;
 
-/**
- * Estimates queueing delay from one-way delays. Subtracting the base delay cancels the unknown clock offset (RFC 6817,
- * section 3.4.2).
- */
+/** Estimates queueing delay. Subtracting the base delay cancels the unknown clock offset (RFC 6817, section 3.4.2). */
 export class OneWayDelay {
   /** By how much delays vary from one to the next, ms: half of the mean second difference, in which trends cancel. */
   noiseMs = 0;
@@ -22,17 +19,13 @@ export class OneWayDelay {
   private lastDifference = NaN;
   private samples = 0;
 
-  /** Whether there were enough samples to know the noise. */
   get isNoiseKnown(): boolean {
     return this.samples >= NOISE_SAMPLES;
   }
 
   /**
    * Adds a one-way delay and returns the queueing delay, ms.
-   *
-   * @param roundTripExcessMs round trip above the minimum. The first sample attributes it to an existing outbound
-   * queue.
-   *
+   * @param roundTripExcessMs round trip above the minimum. The first sample takes it for an outbound queue.
    * @param isSteady whether the send rate is stable, so that variation counts as noise.
    */
   sample(ms: number, roundTripExcessMs: number, isSteady: boolean, now: number): number {

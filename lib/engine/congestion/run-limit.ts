@@ -11,11 +11,8 @@ export const MAX_PAUSE_MS = 60_000;
 const BLACK_HOLE_TRIALS = 6;
 
 /**
- * How many datagrams a peer's runs may have. Within a host or a virtual network a run travels as one packet, which a
- * short queue or a faulty driver drops whole and without an error.
- *
- * The limit starts at 1. One run per report may be a trial of up to twice the limit, and raises it by arriving. A lost
- * run lowers it to half its length.
+ * How many datagrams a peer's runs may have, from 1. One run per report may try up to twice the limit, and raises it by
+ * arriving. A lost run lowers it to half its length. See "Runs of datagrams" in docs/internals/protocol/links.md.
  */
 export class RunLimit {
   private limit = 1;
@@ -26,12 +23,10 @@ export class RunLimit {
   private missing = 0;
   private trialAt = -Infinity;
   private pauseMs = MIN_PAUSE_MS;
-  /** The length of the last run that was lost. */
   private lostLength = 0;
   private lostPairs = 0;
   private hasReported = false;
 
-  /** Max datagrams in the next run. */
   maxLength(now: number): number {
     const mayTry = now >= this.trialAt && this.watched.length <= this.limit;
     return mayTry ? Math.min(MAX_RUN_DATAGRAMS, 2 * this.limit) : this.limit;

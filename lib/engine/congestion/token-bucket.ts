@@ -8,10 +8,7 @@ export const CATCH_UP_MS = 20;
 const TICK_MS = 2;
 const MIN_TICK_BYTES = 2_400;
 
-/**
- * Spreads the datagrams for one peer over time. The balance may go negative by one datagram, so that any size
- * eventually passes.
- */
+/** Paces the datagrams for one peer. The balance may go negative by one datagram, so that any size passes in time. */
 export class TokenBucket {
   /** Whether to make up for a late timer. A short buffer would drop that burst at any rate. */
   catchesUp = true;
@@ -38,10 +35,7 @@ export class TokenBucket {
     this.tokens = Math.min(this.tokens, burst);
   }
 
-  /**
-   * Earliest time to send. Call only while data is queued.
-   * @param aheadMs how far the sender may run ahead of the rate, which delays what follows.
-   */
+  /** Call only while data is queued. The sender may run `aheadMs` ahead of the rate, which delays what follows. */
   readyAt(now: number, aheadMs = 0): number {
     this.fill(now);
     this.isHolding = this.tokens <= 0;

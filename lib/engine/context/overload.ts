@@ -17,10 +17,7 @@ export const WINDOW_DOUBLING_MS = 500;
 const MIN_RECOVERY_MS = 500;
 const MAX_RECOVERY_MS = 3_000;
 
-/**
- * Shrinks the receive window while the node is overloaded. Data then waits in the senders' bounded priority queues
- * instead of in the local socket, ahead of heartbeats.
- */
+/** Shrinks the receive window in an overload, so that data waits at the senders instead of ahead of heartbeats. */
 export class Overload {
   /** How often the window was cut. */
   cuts = 0;

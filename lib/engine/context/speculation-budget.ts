@@ -16,10 +16,7 @@ export const COPY_OVERHEAD_BYTES = 200;
 /** An `urgent` copy may repair a loss. An `optional` one may only save time. */
 export type Urgency = 'urgent' | 'optional';
 
-/**
- * Pays for everything that a node sends without knowing that it is needed. Only data that has arrived fills it, so
- * copies add about a tenth to what a full link carries, however much is lost.
- */
+/** Pays for what is sent without knowing that it is needed. See "The budget" in docs/internals/protocol/paths.md. */
 export class SpeculationBudget {
   private bytes = BUDGET_BYTES;
   private updatedAt = -Infinity;

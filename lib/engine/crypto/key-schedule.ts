@@ -53,9 +53,7 @@ export function prologue(cluster: string): Uint8Array {
   return hash(32, undefined, [label('prologue'), Uint8Array.of(name.length), name]);
 }
 
-/**
- * Salt for stretching a passphrase (Argon2id) into a raw key: the same passphrase in another cluster is another key.
- */
+/** Salt for stretching a passphrase (Argon2id): the same passphrase in another cluster is another key. */
 export function passphraseSalt(cluster: string): Uint8Array {
   return hash(16, undefined, [label('salt'), prologue(cluster)]);
 }
@@ -65,7 +63,6 @@ export function preSharedSecret(rawKey: Uint8Array, prologueHash: Uint8Array): U
   return hash(32, rawKey, [label('psk'), prologueHash]);
 }
 
-/** What is derived from one pre-shared key. */
 export class PreSharedKey {
   /** 16 hex digits, a hash of the key: safe to log. Not on the wire. */
   readonly id: string;
@@ -137,11 +134,7 @@ export function goTeamKey(secret: Uint8Array): Uint8Array {
   return hash(32, secret, [label('goteam')]);
 }
 
-/**
- * Traffic block of one direction. The responder's fresh random bytes are in it because the responder keeps no state: a
- * replayed OkBoss would otherwise make a second session with the same keys and with its counters at zero again, which
- * is nonce reuse.
- */
+/** Traffic block of one direction. It includes the responder's fresh bytes, or a replayed OkBoss would reuse nonces. */
 export function trafficBlock(
   secret: Uint8Array,
   direction: 'i2r' | 'r2i',

@@ -57,13 +57,9 @@ export function triesForVerdict(answerRate: number): number {
   return Math.ceil(Math.log(CHANCE_OF_SILENCE) / Math.log(1 - rate));
 }
 
-/**
- * Nacks needed to suspect a member, since one may result from packet loss. With at most two helpers one nack is enough,
- * because their answers can be lost too.
- */
+/** One nack may be packet loss. With at most two helpers it is enough, because their answers can be lost too. */
 const MIN_NACKS = 2;
 
-/** Results of the indirect probes of a silent member. */
 interface ProbeResults {
   asked: number;
   /** Helpers that reached the member. */
@@ -89,7 +85,6 @@ export function judge({ asked, acks, nacks, hasOthers, isSuspected }: ProbeResul
   return nacks >= Math.max(1, Math.min(MIN_NACKS, asked - 1)) ? 'suspect' : 'local_fault';
 }
 
-/** What `FailureDetector` and `IndirectProbes` need of the node. */
 export interface ProbeHost {
   /** Counts the live members, excluding the given one and this node. */
   othersThan(id: NodeId): number;
@@ -128,10 +123,7 @@ class Probe {
   ) {}
 }
 
-/**
- * Judges silent members by fast heartbeat retries and indirect probes (SWIM). A `suspect` verdict is gossiped, and the
- * member can refute it.
- */
+/** Judges silent members, as in SWIM. See "Failure detection" in docs/internals/protocol/membership.md. */
 export class FailureDetector {
   private readonly probes = new Map<NodeId, Probe>();
   private raisedSuspicions: { id: NodeId; at: number }[] = [];

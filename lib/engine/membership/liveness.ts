@@ -85,10 +85,7 @@ export class Liveness {
       this.heartbeats.pingLinks(now, link => !isFresh(link, this.context.options.heartbeat, Infinity, now));
   }
 
-  /**
-   * Cancels the member's probe, whose evidence predates the refutation.
-   * @param wasUp whether the member was already `up` locally.
-   */
+  /** Cancels the member's probe, whose evidence predates the refutation. `wasUp` is its earlier state here. */
   refuted(id: NodeId, wasUp: boolean, now: number): void {
     this.detector.cancelProbe(id);
     if (!wasUp) this.listener.memberReachable(id, now);

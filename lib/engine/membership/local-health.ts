@@ -41,10 +41,7 @@ class Score {
   }
 }
 
-/**
- * Estimates how far this node can trust its own failure detection (Lifeguard). Stalls, silent helpers and being
- * suspected all raise the score.
- */
+/** How far this node can trust its failure detection. See "Local health" in docs/internals/protocol/membership.md. */
 export class LocalHealth {
   private readonly penalties = new Score();
   private readonly stalls = new Score();

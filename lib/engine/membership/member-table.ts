@@ -156,10 +156,7 @@ export class MemberTable {
     return [member, ring.at(after - 2)!, ring[after] ?? ring[0]!];
   }
 
-  /**
-   * Whether `id` is the member's ring neighbour when suspects are skipped.
-   * @param id this node's id, which is not in the table.
-   */
+  /** Whether this node, whose `id` is not in the table, is the member's ring neighbour when suspects are skipped. */
   isBeside(id: NodeId, member: Member): boolean {
     return ([1, -1] as const).some(step => {
       let skipped = 0;

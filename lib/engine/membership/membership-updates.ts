@@ -21,10 +21,7 @@ export const UPDATE_PAUSE_MS = 50;
 export const PAUSE_PER_UPDATE_MS = 2;
 export const MAX_UPDATE_PAUSE_MS = 500;
 
-/**
- * Links to which a received update is forwarded at once. Trades latency against duplicates. `down` updates are rare and
- * go to all links.
- */
+/** Links that get a received update at once, trading latency against duplicates. The rare `down` goes to all. */
 export const FANOUT = 3;
 
 /**

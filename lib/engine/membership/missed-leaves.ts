@@ -14,10 +14,7 @@ const QUESTIONS = 12;
 /** They fit about one datagram. */
 const MEMBERS_PER_QUESTION = 24;
 
-/**
- * After a partition, asks whether the members that are still lost have left on its other side. Pages list only live
- * members, so this node would otherwise take them for missing.
- */
+/** Asks whether lost members have left. See "Leaves during a partition" in docs/internals/protocol/membership.md. */
 export class MissedLeaves {
   private remaining = 0;
   private turn = 0;

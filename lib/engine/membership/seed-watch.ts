@@ -25,13 +25,7 @@ interface MissingSeed {
   readonly occupant: NodeId | undefined;
 }
 
-/**
- * Finds a restarted seed, which may have no address to dial but its own. A fixed number of members send it Hellos at a
- * fixed rate, so neither the cluster's size nor congestion raises the cost:
- *
- * - Its two ring neighbours, while their heartbeat is overdue. After a crash, they are the first to know.
- * - The members with the lowest ids, while the seed is suspect or its address is vacant.
- */
+/** Finds a restarted seed at a fixed cost. See "Restarted seeds" in docs/internals/protocol/membership.md. */
 export class SeedWatch {
   private nextAt = -Infinity;
   private readonly timer = new Timer(now => this.tick(now));

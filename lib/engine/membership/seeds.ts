@@ -26,7 +26,6 @@ export const VACANT_SEED_MS = 2_500;
 /** Most seeds tried at once: a long list must not become a burst. */
 export const SEEDS_AT_ONCE = 8;
 
-/** The node that answered a Hello at a seed, and when. */
 interface Answer {
   readonly id: NodeId;
   readonly at: number;
@@ -109,7 +108,6 @@ export class Seeds {
     this.ourselves = [...others.slice(-SEEDS_AT_ONCE), { endpoint, until: now + REJOIN_MS }];
   }
 
-  /** Records which node answered a Hello at a seed. */
   answered(endpoint: Endpoint, id: NodeId, now: number): void {
     if (!this.has(endpoint)) return;
     this.answeredBy.set(formatEndpoint(endpoint), { id, at: now });

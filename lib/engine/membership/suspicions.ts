@@ -23,11 +23,7 @@ export const UNCONFIRMED_FACTOR = 3;
  */
 export const NON_PEER_EXTRA_RATIO = 0.5;
 
-/**
- * Suspicion timeout, ms (Lifeguard, arXiv 1707.00788, section 4.2). Falls logarithmically from `max` to `min`.
- * @param confirmations suspecters other than the first.
- * @param possible nodes that could confirm.
- */
+/** The timeout in ms (Lifeguard, arXiv 1707.00788, 4.2). See "Suspicion" in docs/internals/protocol/membership.md. */
 export function suspicionMs(confirmations: number, possible: number, min: number, max: number): number {
   const wanted = Math.min(CONFIRMATIONS, possible);
   if (confirmations >= wanted) return min;
@@ -68,10 +64,7 @@ export class Suspicions {
     return this.byId.keys();
   }
 
-  /**
-   * Updates the timer after a change to the member's state or suspecters.
-   * @param isReportedDown whether the suspicion was converted from a `down` report.
-   */
+  /** Call when the state or the suspecters change. `isReportedDown` means that the suspicion was a `down` report. */
   changed(member: Member, isNewIncarnation: boolean, now: number, isReportedDown = false): void {
     const suspicion = this.byId.get(member.id);
     const isSuspect = member.state === 'suspect';

@@ -50,10 +50,7 @@ export class Candidates implements LiveWatcher {
     if (this.table.isLive(member.id)) put(this.measured, member.id, member, MAX_MEASURED);
   }
 
-  /**
-   * The members that pass, without those that no strategy would choose.
-   * @param held the current near feeds.
-   */
+  /** The members that pass, without those that no strategy would choose. `held` are the current near feeds. */
   shortlist(passes: (member: Member) => boolean = () => true, held: Iterable<NodeId> = []): Member[] {
     const { table } = this;
     const near = [...held].filter(id => table.isLive(id)).map(id => table.get(id)!);

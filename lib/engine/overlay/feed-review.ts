@@ -16,9 +16,7 @@ export const LATE_MS = 50;
 /** How long a replaced feed is not chosen, ms. Spans many reviews, to avoid flapping. */
 export const REPLACED_MS = 3_600_000;
 
-/**
- * The one of the replaceable feeds that is clearly the least useful of all feeds (Perigee, arXiv 2006.14186), if any.
- */
+/** The replaceable feed that is clearly the least useful of all (Perigee, arXiv 2006.14186), if any. */
 export function leastUseful(replaceable: readonly Peer[], feeds: readonly Peer[]): Peer | undefined {
   const judged = feeds.filter(feed => feed.timeliness.samples >= REVIEW_SAMPLES);
   if (judged.length < 3) return undefined;

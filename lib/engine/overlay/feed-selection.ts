@@ -15,20 +15,15 @@ export interface Selection {
   readonly near?: ReadonlySet<NodeId>;
 }
 
-/**
- * How often a slot of `prefer-local` or `prefer-remote` goes to the preferred side. The documented meaning: twice as
- * likely, whatever the sizes of the zones.
- */
+/** The preferred side of `prefer-local` and `prefer-remote` is twice as likely, whatever the sizes of the zones. */
 export const PREFERRED_RATIO = 2 / 3;
 
 /** `hub-and-spoke` takes remote feeds only if the own zone has too few. Bridges replace some feeds on the hubs. */
 const LOCAL_SHARES = { 'hub-and-spoke': 1, 'prefer-local': PREFERRED_RATIO, 'prefer-remote': 1 - PREFERRED_RATIO };
 
 /**
- * Chooses the feeds among the candidates, which are in order of id and may all be used. The first is the predecessor on
- * the ring of ids: it keeps the graph connected and gives every node at least one subscriber. The others are the
- * strategy's. The same knowledge gives the same choice.
- *
+ * Chooses the ring predecessor, and then the strategy's feeds. The same knowledge gives the same choice. The candidates
+ * are in order of id, and may all be used. See "Overlay" in docs/internals/protocol/links.md.
  * @param forSlots candidates for the strategy's slots, if not all of them may be used for these.
  */
 export function selectFeeds(

@@ -9,11 +9,7 @@ import type { PeerTable } from '../peers/peer-table.js';
  */
 export const READY_TIMEOUT_MS = 5_000;
 
-/**
- * Tracks whether this node can exchange broadcasts with the cluster. A feed and a subscriber are not enough, because
- * nodes that start together may link only to each other. Both must be ready themselves. If no peer is ready, the node
- * becomes ready once its seeds have answered or timed out. An observer needs only a feed.
- */
+/** Whether this node can exchange broadcasts with the cluster. See "Readiness" in docs/internals/protocol/links.md. */
 export class Readiness {
   isReady = false;
   wasEverReady = false;

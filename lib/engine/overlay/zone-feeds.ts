@@ -31,11 +31,8 @@ export const NO_ZONE_FEEDS: ZoneFeeds = {
 type Chooser = Pick<EngineOptions, 'id' | 'zone' | 'strategy' | 'subscriptions'>;
 
 /**
- * Derives this node's bridges from the member list. Of two zones, the larger subscribes to the smaller, and its members
- * take turns as hubs in order of id. So nodes with the same list agree without an election.
- *
+ * Derives this node's bridges from the member list. See "Zone feeds" in docs/internals/protocol/zones.md.
  * @param rings each zone's other live members in order of id, without observers.
- * @param isAvailable whether a member may be chosen now.
  */
 export function chooseZoneFeeds(
   self: Chooser,

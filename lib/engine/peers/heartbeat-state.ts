@@ -8,7 +8,6 @@ export const MAX_UNANSWERED = 32;
 export class HeartbeatState {
   readonly unanswered = new UnansweredHeartbeats();
   sentAt = -Infinity;
-  /** When the next regular heartbeat is due. */
   nextAt = -Infinity;
   isAnswered = true;
   /** Heartbeats sent since the last packet from the peer, and when the first of them was sent. */
@@ -26,10 +25,7 @@ export class HeartbeatState {
   constructor(public linkedUntil: number) {}
 }
 
-/**
- * Heartbeats sent since the peer's last reply. A reply to any of them counts, because the round trip may exceed the
- * retry interval.
- */
+/** Heartbeats since the peer's last reply. A reply to any counts, as the round trip may exceed the retry interval. */
 export class UnansweredHeartbeats {
   /** Token of the first; those that follow count up. */
   private token = 0;

@@ -33,9 +33,7 @@ export function subscriberLimit(subscriptions: number): number {
 export type Admission = { readonly isAdmitted: boolean; readonly instead?: Peer };
 
 /**
- * Decides on a subscription request. Only peers that claim to be the ring successor may use `RING_PLACES`. At the
- * limit, a nearer claimant evicts the farthest, since only the nearest claim can be true.
- *
+ * Decides on a subscription request. See "Subscriptions" in docs/internals/protocol/links.md.
  * @param links all links, with or without the peer.
  */
 export function admit(

@@ -17,7 +17,6 @@ export function challengePath(peer: Peer, from: Endpoint, context: EngineContext
   return token === undefined ? undefined : writePathToken(context.writer, Frame.pathChallenge, token);
 }
 
-/** The answer to a challenge, for the address it came from. */
 export function answerChallenge(reader: MessagePackReader, writer: MessagePackWriter): Uint8Array | undefined {
   const token = readPathToken(reader);
   return token === undefined ? undefined : writePathToken(writer, Frame.pathResponse, token);

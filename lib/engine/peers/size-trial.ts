@@ -67,7 +67,6 @@ export class SizeTrial {
     return this.due.shift();
   }
 
-  /** Returns whether the token answers one of the probes. */
   answered(token: Uint8Array): boolean {
     if (isAnswer(token, this.large)) this.hasPassed = true;
     else if (isAnswer(token, this.small)) this.smallAnswers += Number(!this.isWaiting);

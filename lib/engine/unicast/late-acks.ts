@@ -8,13 +8,7 @@ export const CONGESTION_MS = 5_000;
 const MAX_PAUSE_MS = 500;
 const PAUSE_HALF_LIFE_MS = 10_000;
 
-/**
- * Remembers why a member's acks were late. Only one of the three causes is helped by sending more:
- *
- * - random loss, which a copy repairs;
- * - congestion, which is loss beside a queue, and which a copy makes worse;
- * - a pause of either process, after which everything arrives anyway.
- */
+/** Remembers why a member's acks were late. See "Why an ack is late" in docs/internals/protocol/paths.md. */
 export class LateAcks {
   private lostAt = -Infinity;
   private queuedAt = -Infinity;

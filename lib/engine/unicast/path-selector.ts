@@ -44,21 +44,12 @@ interface RelayState {
   probedAt: number;
 }
 
-/**
- * | State      | The stream takes | The direct path     | Entered when                                        |
- * | ---------- | ---------------- | ------------------- | --------------------------------------------------- |
- * | `direct`   | The direct path  |                     | Its ack is not clearly later than the relay's       |
- * | `bypassed` | A relay          | Has not answered    | A relay's ack is first, or a probe stays unanswered |
- * | `relayed`  | A relay          | Answers, but worse  | Its ack is clearly later, or it is on probation     |
- */
+/** See "Choosing the path" in docs/internals/protocol/paths.md. */
 type State = { readonly name: 'direct' } | RelayState;
 
 const DIRECT: State = { name: 'direct' };
 
-/**
- * Chooses the one path that carries the stream to a member: the one whose ack of a frame comes first. A pause of either
- * process delays both acks alike, and so changes nothing. Times are monotonic ms.
- */
+/** Chooses the path whose ack of a frame comes first to carry the stream to a member. Times are monotonic ms. */
 export class PathSelector {
   /** Whether a cut path is worth a warning: the stream has carried a message of the application. */
   reportsCut = false;

@@ -7,10 +7,7 @@ const STRIKES = 2;
 /** A probation ends after so many answered probes in a row. At 30 % loss, one try in 300 succeeds. */
 const CLEAN_PROBES = 8;
 
-/**
- * Keeps a stream on its relay while the direct path loses many frames. Such a path answers every other probe, and would
- * otherwise win the stream back only to lose the next frames. Routers call this flap damping.
- */
+/** Keeps a stream on its relay while a lossy direct path would win it back with every other probe (flap damping). */
 export class Probation {
   private strikes = 0;
   private cleanProbes = 0;
@@ -36,10 +33,7 @@ export class Probation {
     this.cleanProbes = 0;
   }
 
-  /**
-   * A relay whose frames need retransmissions too is no better, so that ends the probation.
-   * @param lostNumber the frame that this one retransmits, or 0.
-   */
+  /** Ends the probation if the relay loses frames too. `lostNumber` is the frame that this one retransmits, or 0. */
   recordRelayed(number: number, lostNumber: number): void {
     this.firstRelayedNumber = Math.min(this.firstRelayedNumber, number);
     if (lostNumber >= this.firstRelayedNumber) this.reset();

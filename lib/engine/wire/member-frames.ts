@@ -31,10 +31,7 @@ export function writeMembersRequest(writer: MessagePackWriter, after: NodeId | u
   return writer.frame([Frame.membersRequest, after === undefined ? NO_BYTES : nodeIdToBytes(after)]);
 }
 
-/**
- * Writes one page of members starting at `position`, and returns the position after it.
- * @param own this node's record, which starts the first page.
- */
+/** Writes a page from `position` on, and returns the position after it. The first page starts with `own`. */
 export function writeMembersPage(
   writer: MessagePackWriter,
   live: readonly MemberRecord[],

@@ -33,10 +33,7 @@ export const MAX_MARKER_SPAN = 4_096;
 
 const NO_KEY = new Uint8Array(16);
 
-/**
- * A reusable decoded segment or batch. `origin` is a view of this or an earlier datagram, and `payload` is empty until
- * `viewPayload` is called.
- */
+/** Reusable. `origin` is a view of this or an earlier datagram, and `payload` is empty until `viewPayload()`. */
 export class Segment {
   hops = 0;
   origin: Uint8Array = NO_BYTES;
@@ -50,7 +47,6 @@ export class Segment {
   span = 1;
   /** Place in the message, from 0. */
   index = 0;
-  /** How many segments the message has. */
   count = 1;
   payload: Uint8Array = NO_BYTES;
   /** The payload's range in the source bytes. For a batch, the range of all encoded payloads. */
@@ -105,14 +101,12 @@ export function isOfStream({ origin, boot, tag }: Readonly<Segment>, stream: Str
   return tag === NO_TAG ? boot === stream.boot && sameNodeId(origin, stream.idBytes) : tag === stream.tag;
 }
 
-/** Bytes of a segment frame around a payload. */
 export function segmentOverhead(segment: Readonly<Segment>): number {
   let bytes = 1 + 1 + 1 + (2 + NODE_ID_BYTES) + uintSize(segment.boot) + placeSize(segment);
   if (segment.zones !== undefined) bytes += 1 + segment.zones.length * (2 + MAX_ZONE_BYTES);
   return bytes;
 }
 
-/** Bytes of a continuation frame around a payload. */
 export function continuationOverhead(segment: Segment): number {
   // A UTF-16 code unit takes at most three bytes.
   const zoneBytes = segment.zones?.reduce((sum, zone) => sum + 2 + Math.min(MAX_ZONE_BYTES, 3 * zone.length), 1) ?? 0;

@@ -1,7 +1,4 @@
-/**
- * MessagePack extension types of events. The numbers are part of the wire format. A node drops an event whose data
- * contains a type it does not know.
- */
+/** MessagePack extension types, which are part of the wire format. A node drops an event with an unknown one. */
 export const EventExtension = {
   /** `undefined`: missing data followed by metadata, or a member of a Map or Set. Empty body. */
   Absent: 0,

@@ -18,7 +18,6 @@ export const STOP_SLOWING_MS = 5_000;
 
 const MAX_ORIGINS = 4_096;
 
-/** What one origin has in the backlog. */
 class Share {
   /** Its waiting events, by queue. A queue stays listed while it is empty. */
   readonly events = new Map<HandlerQueue, number>();

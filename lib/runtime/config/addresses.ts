@@ -6,7 +6,6 @@ import { listSrv } from '../network/discovery/srv-provider.js';
 import { type HostPort, parseHostPort } from '../network/host-port.js';
 import { parseJsonArray, unquote } from './spelling.js';
 
-/** The port of an address that names none. */
 export const DEFAULT_PORT = 6969;
 
 const ADDRESS_FIX = 'use "host:port" or "[IPv6 address]:port", with a port from 1 to 65535.';

@@ -8,10 +8,7 @@ import type { Clock } from '../../shared/index.js';
 
 const POLL_MS = 1_000;
 
-/**
- * Applies changes of the key file until the node closes. Polls the content, because `fs.watch()` misses symlink swaps
- * and changes on network file systems.
- */
+/** Polls the key file until the node closes, because `fs.watch()` misses symlink swaps and network file systems. */
 export class KeyFileWatcher {
   /** Whether the file's current content was refused. */
   isInvalid = false;

@@ -85,9 +85,8 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Logs names only, because a value may be a key.
- *
- * @param missing The suffixes of the variables without which the node would run alone. A near miss of one fails the start.
+ * Logs names only, because a value may be a key. A near miss of a `missing` suffix fails the start, because the node
+ * would run alone without that variable.
  */
 export function checkUnknownVariables(environment: Environment, missing: readonly string[], logger: Log): void {
   for (const name of Object.keys(environment).filter(each => /^GWYH_/i.test(each))) {

@@ -3,11 +3,7 @@ import { unquote } from './spelling.js';
 
 const MAX_GROUP_BYTES = 255;
 
-/**
- * Validates the name of a queue group. False, and as in NATS an empty name, stand for no group.
- *
- * @param pattern that of the handler which names the group.
- */
+/** Validates the group of the handler for `pattern`. False, and as in NATS an empty name, stand for no group. */
 export function parseQueue(value: unknown, source: string, pattern?: string): string | false {
   const name = typeof value === 'string' ? unquote(value) : value;
   if (name === false || name === 'false' || name === '') return false;

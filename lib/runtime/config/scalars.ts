@@ -26,10 +26,8 @@ export function integer(min: number, max: number, units: Units = {}): OptionPars
 /** The longest delay that Node.js timers support. */
 const MAX_TIMER_MS = 2_147_483_647;
 
-/** A timer delay in milliseconds. */
 export const delay = numeric(`milliseconds from 0 to ${MAX_TIMER_MS}`, n => n >= 0 && n <= MAX_TIMER_MS, MILLISECONDS);
 
-/** A timer delay above 0. */
 export const timeout = numeric(
   `milliseconds above 0, up to ${MAX_TIMER_MS}`,
   n => n > 0 && n <= MAX_TIMER_MS,

@@ -12,17 +12,14 @@ export function isUnset(value: unknown): boolean {
   return value === undefined || value === null || (typeof value === 'string' && unquote(value) === '');
 }
 
-/** Returns undefined if the text is not a JSON array. */
 export function parseJsonArray(text: string): unknown[] | undefined {
   const value = parseJson(text.trim().replace(/^(["'])(\[.*\])\1$/s, '$2'));
   return Array.isArray(value) ? value : undefined;
 }
 
 /**
- * Reads a JSON array, or splits a list. YAML prints lists as [a, b].
- *
- * @param ambiguous what may separate entries, or belong to one. It is refused, because a wrong guess at a zone or a
- * pattern would lose events silently.
+ * Reads a JSON array, or splits a list, which YAML prints as [a, b]. Refuses `ambiguous` text, which may or may not
+ * separate entries, because a wrong guess at a zone or a pattern would lose events silently.
  */
 export function splitList(source: string, text: string, ambiguous: RegExp, fix: string): unknown[] {
   const array = parseJsonArray(text);

@@ -143,10 +143,7 @@ export class Delivery {
     return [...this.groupSender.listWaiting(now), ...this.services.listWaiting(now)];
   }
 
-  /**
-   * What a closing node still waits for: its own events, the outcomes that it has sent, and profiles that may name
-   * groups.
-   */
+  /** What a closing node still waits for: its events, the outcomes that it sent, and profiles that may name groups. */
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
     const direct = this.sender.countAwaited(now) + this.sender.farewell.unackedKeepers;

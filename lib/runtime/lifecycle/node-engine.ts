@@ -4,7 +4,6 @@ import { isWildcardHost } from '../network/host-port.js';
 import { maxDatagramBytes } from '../config/node-settings.js';
 import type { NodeParts } from './node-parts.js';
 
-/** Creates the engine for a bound socket. */
 export function makeEngine(parts: NodeParts, keyring: Keyring, socket: DatagramSocket): GwyhEngine {
   const { id, settings, listeners, channels } = parts;
   const { network } = settings;

@@ -3,10 +3,7 @@ import type { Delivery } from './delivery.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { BroadcastQueue } from '../messaging/pump/broadcast-queue.js';
 
-/**
- * Whether some of a node's own events have not left it. Only for a process that exits: it packs the next datagram to
- * see if there is one, and discards it.
- */
+/** Only for a process that exits: it packs the next datagram to see if there is one, and discards it. */
 export function holdsUnsentAtExit(
   queue: BroadcastQueue,
   delivery: Delivery,

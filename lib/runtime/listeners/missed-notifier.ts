@@ -115,7 +115,6 @@ export class MissedNotifier {
     return this.raisedChannels.has(undefined) || this.raisedChannels.has(channel);
   }
 
-  /** Raises what is pending now. */
   raise(): void {
     this.notifications.reportPending();
   }

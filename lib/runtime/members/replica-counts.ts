@@ -42,11 +42,7 @@ export class ReplicaCounts {
     return isChanging ? undefined : this.joins.items.length - this.ends.items.length;
   }
 
-  /**
-   * How many replicas there were when one of them failed, without those that a deploy had added for a while.
-   *
-   * @param observedSince this node's start. It does not know who has left before.
-   */
+  /** The replicas at the time of a failure, without a deploy's extra ones. `observedSince` is this node's start. */
   sizeBefore(failed: Stay, observedSince: number): number {
     const sizeAt = (time: number): number => {
       const joinedBy = Math.max(time, failed.joinedAt + TOGETHER_MS);

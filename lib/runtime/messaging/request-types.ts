@@ -31,23 +31,11 @@ export interface ServeOptions {
   readonly advertise?: boolean;
   /** Whether `findMembers()` lists this node until it leaves, even while it drains and refuses requests. Default: false. */
   readonly listWhileDraining?: boolean;
-  /**
-   * Whether a closing node runs the handler until it has left. Nothing waits for it then, so it must reply at once.
-   *
-   * @internal
-   */
+  /** @internal Whether a closing node runs the handler until it has left. Nothing waits, so it must reply at once. */
   readonly answerWhileLeaving?: boolean;
-  /**
-   * How many requests the handler takes at a time. Each counts until its promise settles. Default: no limit.
-   *
-   * @internal
-   */
+  /** @internal How many requests the handler takes at a time, each until its promise settles. Default: no limit. */
   readonly concurrency?: number | undefined;
-  /**
-   * Counts the requests that wait for the handler.
-   *
-   * @internal
-   */
+  /** @internal Counts the requests that wait for the handler. */
   readonly waiting?: { begin(): void; end(): void };
 }
 

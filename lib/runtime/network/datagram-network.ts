@@ -1,9 +1,6 @@
 import type { Endpoint, RandomFill } from '../../engine/index.js';
 
-/**
- * Socket buffers asked for, bytes; the system gives what it allows (`net.core.rmem_max`). A burst larger than the
- * receive buffer is lost while the process is busy elsewhere.
- */
+/** The system may allow less (`net.core.rmem_max`). A burst beyond the buffer is lost while the process is busy. */
 export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** The error code with which a socket reports that it has turned offload off. */
@@ -100,11 +97,7 @@ export interface DatagramNetwork {
   endOfTurn(callback: () => void): void;
   /** Calls back after pending promise callbacks have run, before any further input. Omitted in virtual time. */
   afterReactions?(callback: () => void): void;
-  /**
-   * Whether a test has stopped the clock, so that no datagram arrives and no timer fires. Omitted in real time.
-   *
-   * @internal
-   */
+  /** @internal Whether a test has stopped the clock, so that nothing arrives or fires. Omitted in real time. */
   readonly isPaused?: boolean;
   /** Fills a buffer with random bytes. On a real network they must be cryptographically secure. */
   readonly random: RandomFill;

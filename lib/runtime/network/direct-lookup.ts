@@ -52,7 +52,6 @@ function explainUnreadable(code: string | undefined): Error {
   );
 }
 
-/** The addresses that a hosts(5) file lists for a name. */
 export function hostsFileAddresses(hostsFile: string, host: string): string[] {
   return fieldsOf(hostsFile)
     .filter(([address, ...names]) => isIP(address!) && names.some(name => name.toLowerCase() === host.toLowerCase()))

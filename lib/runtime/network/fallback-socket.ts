@@ -2,10 +2,7 @@ import { type Endpoint, formatEndpoint, randomUnit } from '../../engine/index.js
 import type { Log } from '../../shared/index.js';
 import type { DatagramListener, DatagramNetwork, DatagramSocket, SocketErrorListener } from './datagram-network.js';
 
-/**
- * How often the preferred port is retried, ms, with 50% jitter. Trades wasted binds against the time that nodes need to
- * find each other.
- */
+/** How often the preferred port is retried, ms, with 50 % jitter. Trades wasted binds against time to find a seed. */
 const RETURN_MS = 2_000;
 
 /** The first retry comes sooner: in a reload, the port's owner may have been leaving, and have answered no Hello. */

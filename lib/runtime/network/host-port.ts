@@ -1,6 +1,5 @@
 import { isIP } from 'node:net';
 
-/** A host, by name or address, and a port. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;

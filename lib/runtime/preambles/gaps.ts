@@ -24,10 +24,7 @@ interface PreambleGap {
   readonly openedAt: number;
 }
 
-/**
- * The messages of one channel that preambles have named, and that have not arrived. Each gap closes by itself, so one
- * lost message does not keep all later gaps open.
- */
+/** A channel's messages that preambles have named, but that are missing. Each gap closes apart from the others. */
 export class Gaps {
   /** Oldest first. No list is empty. */
   private readonly bySender = new Map<ReceivedMessages, PreambleGap[]>();

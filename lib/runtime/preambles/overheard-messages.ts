@@ -10,10 +10,7 @@ interface LastMessage {
   readonly at: number;
 }
 
-/**
- * What preambles have said about channels that this node does not listen to. It may yet pass their senders' events on to
- * a node that does.
- */
+/** What preambles said about channels that this node does not listen to. It may yet pass their senders' events on. */
 export class OverheardMessages {
   /** By sender and channel. The sender that was heard last comes last. */
   private readonly senders = new Map<NodeId, Map<string, LastMessage>>();

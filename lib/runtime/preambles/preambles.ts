@@ -19,10 +19,7 @@ export type BeforeMessage = (namespace?: string) => void;
 export type GapTracking = Pick<Gaps, 'settleAll'>;
 
 // See docs/internals/protocol/preambles.md.
-/**
- * Keeps the application's messages from overtaking the channels with the option `sendAhead`, which are known here by
- * their ids.
- */
+/** Keeps the application's messages from overtaking the channels with `sendAhead`, which it knows by their ids. */
 export class Preambles {
   /** May send on such a channel, ahead of the message that the calling code is about to send. */
   beforeMessage: BeforeMessage | undefined = undefined;

@@ -6,10 +6,7 @@ interface Range {
   last: number;
 }
 
-/**
- * Which of one sender's messages on a channel are settled: delivered, or no longer owed to the listeners. Times are
- * monotonic ms.
- */
+/** Which of a sender's messages on a channel are settled: delivered, or no longer owed. Times are monotonic ms. */
 export class ReceivedMessages {
   /** The highest number that is known to exist, and the latest time at which it can have been sent. */
   highest = 0;
@@ -17,16 +14,11 @@ export class ReceivedMessages {
   /** Ascending, with a gap between any two. The first starts at 0, which stands for no message. */
   private readonly settled: Range[] = [{ first: 0, last: 0 }];
 
-  /** All messages up to this number are settled. */
   get settledUpTo(): number {
     return this.settled[0]!.last;
   }
 
-  /**
-   * Notes that a message exists.
-   * @param at the latest time at which it can have been sent.
-   * @param owedSince messages that were sent before that time are settled.
-   */
+  /** Notes a message that was sent by `at` at the latest. Those that were sent before `owedSince` are settled. */
   learnOf(number: number, at: number, owedSince: number): void {
     if (this.highestAt < owedSince) this.settleUpTo(this.highest);
     if (at < owedSince) this.settleUpTo(number);

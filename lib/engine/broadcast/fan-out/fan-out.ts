@@ -29,10 +29,7 @@ const BYTES_PER_MS = 256;
 const BURST_BYTES = 131_072;
 const HEADER_BYTES = 100;
 
-/**
- * On a near and clean network, an origin sends each small segment to every member itself, which takes a fifth of a flood's
- * datagrams. It stays a segment of its stream, which every member caches, orders and repairs like any other.
- */
+/** Sends each small segment from its origin to every member. See "Fan-out" in docs/internals/protocol/broadcast.md. */
 export class FanOut {
   /** Whether this node fans its segments out, and needs no relayed copies of those that others fan out. */
   isActive = false;

@@ -13,10 +13,7 @@ const RECENT_MS = 30_000;
 
 const NO_DIGEST = 0;
 
-/**
- * Reveals lost copies without datagrams of its own. Each copy and each heartbeat names the last two streams that were fanned
- * out. For the others, links compare a digest, and exchange positions only if it differs.
- */
+/** Reveals lost copies at little cost. See "Finding a lost copy" in docs/internals/protocol/broadcast.md. */
 export class LatestSegments {
   /** The newest first. */
   private streamsNamed: readonly OriginStream[] = [];

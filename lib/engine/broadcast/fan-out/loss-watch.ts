@@ -13,10 +13,7 @@ const MAX_SILENCE_MS = 10_000;
 /** A datagram that was only overtaken comes within this time, ms. */
 const REORDERING_MS = 20;
 
-/**
- * Finds out whether this node loses too many datagrams to do without relayed copies. It counts the gaps in its sessions'
- * counters, and no repairs: those also overtake copies that only wait for the CPU.
- */
+/** Whether this node loses too much to do without relays. See "Fan-out" in docs/internals/protocol/broadcast.md. */
 export class LossWatch {
   lossyUntil = -Infinity;
   /** The losses that are not forgiven yet, and those since the last review. */
@@ -28,10 +25,7 @@ export class LossWatch {
 
   constructor(private readonly context: EngineContext) {}
 
-  /**
-   * Call for a datagram that is out of sequence, before its arrival is recorded.
-   * @param skipped how many counters it has skipped, or -1 if it fills a gap.
-   */
+  /** Call before a datagram out of sequence is recorded. It has `skipped` so many counters, or -1 if it fills a gap. */
   recordGap({ lastReceivedAt }: Peer, skipped: number, now: number): void {
     if (this.newLosses <= 0) this.gapAt = now;
     // A swamped node overflows its own socket, and further copies would only add to that.

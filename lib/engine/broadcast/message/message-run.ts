@@ -5,10 +5,7 @@ import type { OriginStream } from '../stream/origin-stream.js';
 /** Max segments in a run. The largest datagram holds 55 full ones. */
 const MAX_SEGMENTS = 64;
 
-/**
- * Fast path for a message whose segments are consecutive in one datagram, as is common on loopback. Joins the payload
- * in place, because a buffer per message would double the garbage.
- */
+/** Joins a message whose segments share one datagram in place, because a buffer for each would double the garbage. */
 export class MessageRun {
   /** Undefined while no run is open. */
   stream: OriginStream | undefined;
@@ -37,7 +34,6 @@ export class MessageRun {
     return true;
   }
 
-  /** Whether the segment at `start` continues the run. */
   isNext(stream: OriginStream, { index, count, sequence }: Segment, bytes: Uint8Array, start: number): boolean {
     if (stream !== this.stream || bytes !== this.bytes || start !== this.end) return false;
     return index === this.length && sequence === this.first + index && count === this.segment.count;

@@ -19,10 +19,7 @@ import { readStreamControl, writeStreamControl } from '../../wire/stream-control
 export const BACKFILL_DELAY_MS = 20;
 const BACKFILL_BACKOFF = 1.5;
 
-/**
- * Max consecutive unanswered requests, over about 12 s. Enough for 30 % loss; more waste datagrams when no link has an
- * answer.
- */
+/** Max unanswered requests in a row, over about 12 s. Enough for 30 % loss; more would only waste datagrams. */
 export const BACKFILL_ATTEMPTS = 14;
 
 interface Query {
@@ -30,10 +27,7 @@ interface Query {
   attempts: number;
 }
 
-/**
- * Finds where a stream should start on this node. If the first segment received is not the origin's first, the earlier
- * ones either predate the join or were lost. Links decide from their arrival times, and lost segments become a gap.
- */
+/** Finds where a stream starts on this node. See "Where a stream starts" in docs/internals/protocol/broadcast.md. */
 export class Backfill {
   private readonly queries = new Map<OriginStream, Query>();
 

@@ -33,10 +33,7 @@ const SETTLED_MS = 150;
 /** Fewest settled segments to judge by. */
 const MIN_SETTLED = 4;
 
-/**
- * Max eager peers of a busy stream. With only one, every loss costs a retransmission. The first choice keeps more,
- * because it has few samples.
- */
+/** With only one eager peer, every loss costs a retransmission. The first choice has few samples, so it keeps more. */
 const MAX_EAGER_PEERS = 2;
 export const INITIAL_EAGER_PEERS = 3;
 
@@ -90,7 +87,6 @@ export const MODE_REPEAT_MS = 100;
 export const STARVED_SEGMENTS = 3;
 export const STARVED_INTERVALS = 1.5;
 
-/** Gain of the smoothed interval. */
 const INTERVAL_GAIN = 1 / 8;
 
 /**
@@ -212,10 +208,7 @@ export class BroadcastTree {
     this.requestMode(link, ForwardingMode.lazy, now);
   }
 
-  /**
-   * Makes silent links lazy. An apparent pause may mean that all eager and lazy peers failed, which heartbeats would
-   * detect much later.
-   */
+  /** Makes silent links lazy: a pause may mean that all other peers failed, which heartbeats would show much later. */
   paused(stream: OriginStream, now: number): void {
     if (stream.routing.arrivalTimes === undefined) return;
     for (const peer of this.peers.broadcastLinks) {

@@ -2,16 +2,10 @@ import type { EngineContext } from '../../context/engine-context.js';
 import type { Peer } from '../../peers/peer.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 
-/**
- * With at most this many feeds, a node also gets copies from its subscribers, which avoids long detours. With more
- * feeds that would double the copies for little gain.
- */
+/** With so few feeds, subscribers send copies too, which avoids long detours. With more, that would gain little. */
 export const FEW_SUBSCRIPTIONS = 3;
 
-/**
- * Whether quiet streams flood links in both directions, because feeds alone are not redundant enough. Loss is no reason:
- * the further copies would keep a full link full.
- */
+/** Whether quiet streams flood links both ways. Loss is no reason: the further copies would keep a full link full. */
 export function needsRedundancy(subscriptions: number): boolean {
   return subscriptions <= FEW_SUBSCRIPTIONS;
 }

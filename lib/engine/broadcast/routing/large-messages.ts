@@ -38,10 +38,7 @@ const TAKERS = 2;
 /** A node changes its source if it lacks half of a message this long after another link had all of it, ms. */
 const SLOW_SOURCE_MS = 500;
 
-/**
- * Offers large messages at their first segment. Each node grafts the first offerer, so segments stream down a tree of
- * the fastest links and reach each node once.
- */
+/** Offers large messages, which each node pulls once. See "Large messages" in docs/internals/protocol/broadcast.md. */
 export class LargeMessages {
   /** Bytes of local messages that no peer has claimed, and the time of the last offer. */
   private unclaimed = 0;

@@ -9,10 +9,7 @@ interface StreamStart extends IhaveEntry {
   readonly sentAt: number;
 }
 
-/**
- * Sends each new link the local stream's position, so that the peer expects every later segment even after an outage.
- * Repeated with each heartbeat until one is answered.
- */
+/** Tells a new link this stream's position, so that it expects all later segments. Repeats that until answered. */
 export class StreamStarts {
   /** Every peer that has been a link. The value is undefined once acknowledged. */
   private readonly byPeer = new Map<Peer, StreamStart | undefined>();

@@ -13,10 +13,7 @@ export const WINDOW_SPAN_MS = 2_000;
 /** Pairs in one list of what is missing. More do not fit a frame. */
 const MAX_RANGES = 100;
 
-/**
- * Sliding bitmap of a stream's received sequences (RFC 6479). Older sequences count as seen, so none is accepted twice.
- * Unset bits above `settled` are the missing segments.
- */
+/** Sliding bitmap of received sequences (RFC 6479). Older ones count as seen. Zeros above `settled` are missing. */
 export class DedupeWindow {
   private bits = new Uint32Array(INITIAL_WINDOW / 32);
   /** Everything up to here counts as seen. */
@@ -173,12 +170,7 @@ export class DedupeWindow {
     this.settled = upTo < this.highest ? this.nextMissing(upTo) - 1 : upTo;
   }
 
-  /**
-   * The missing sequences, lowest first, as pairs of first and length.
-   * @param max bound on the number of sequences; there are never more than `MAX_RANGES` pairs.
-   * @param above only those above this one. Default: all.
-   * @param upTo only those up to this one. Default: all.
-   */
+  /** Up to `max` missing sequences in (above, upTo], ascending, as at most `MAX_RANGES` pairs of first and length. */
   missingRanges(max: number, above = 0, upTo = this.highest): number[] {
     const ranges: number[] = [];
     const last = Math.min(upTo, this.highest);

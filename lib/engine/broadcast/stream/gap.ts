@@ -1,10 +1,7 @@
 import type { Timer } from '../../base/timer-heap.js';
 import type { Peer } from '../../peers/peer.js';
 
-/**
- * Max outstanding NACKs per stream, beyond which the two oldest merge. A lower limit causes duplicate retransmissions
- * on long, lossy paths.
- */
+/** Max open NACKs per stream. Beyond it the two oldest merge, which duplicates repairs on long, lossy paths. */
 const MAX_REQUESTS = 128;
 
 /** Consecutive unanswered NACKs before switching to the other end of a gap. */

@@ -1,9 +1,6 @@
 import type { Timer } from '../../base/timer-heap.js';
 
-/**
- * Messages with more segments are offered instead of flooded. For smaller ones, a copy per link costs less than the
- * round trip of an offer.
- */
+/** Messages with more segments are offered. For smaller ones, a flood costs less than an offer's round trip. */
 export const FLOOD_SEGMENTS = 4;
 
 /**
@@ -33,7 +30,6 @@ export class LargeMessage {
     readonly timer: Timer,
   ) {}
 
-  /** Whether any of it has come. */
   get hasBegun(): boolean {
     return this.arrivedAt !== -Infinity;
   }

@@ -2,10 +2,7 @@ import type { NodeId } from '../../base/node-id.js';
 import { MAX_ORIGINS } from './origin-table.js';
 import { StreamPosition } from './stream-position.js';
 
-/**
- * The most recent positions of departed origins are reported to links. A node that missed an older one because it
- * was cut off has missed all of these too, and raises `missed` for them.
- */
+/** Departed origins that links are told of. See "Departed origins" in docs/internals/protocol/reconciliation.md. */
 const MAX_REPORTED_DEPARTED = 1_024;
 
 /** More are kept than reported, so that a reported origin is not mistaken for a new one. */

@@ -9,10 +9,7 @@ export const MAX_REORDERING_MS = 150;
 const MEAN_GAIN = 1 / 8;
 const DEVIATION_GAIN = 1 / 4;
 
-/**
- * Estimates how long to wait between detecting a missing segment and sending a NACK. Too short a wait causes
- * duplicates; too long a wait delays recovery.
- */
+/** How long to wait before a NACK. Too short a wait causes duplicates, and too long a wait delays recovery. */
 export class ReorderingWindow {
   /** Before the first sample: 30 ms in all, for the reordering of a link across an ocean. */
   private mean = 10;

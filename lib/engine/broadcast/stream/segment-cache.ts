@@ -46,10 +46,7 @@ export class SegmentCache {
 
   constructor(private readonly limits: SegmentCacheLimits = { maxBytes: CACHE_BYTES, maxAgeMs: CACHE_MS }) {}
 
-  /**
-   * Caches a frame that covers `span` sequences. If it is only part of `bytes`, the copy is deferred: call `settle()`
-   * before changing them.
-   */
+  /** Caches a frame of `span` sequences. If it is only part of `bytes`, call `settle()` before changing those. */
   add(
     stream: OriginStream,
     sequence: number,
@@ -218,7 +215,6 @@ export class SegmentCache {
     return entries.covers(number, sequence) && entries.bootOf(number) === stream.boot ? number : undefined;
   }
 
-  /** Whether the entry is here still, and of this stream. */
   private holds(number: number, stream: OriginStream): boolean {
     return (number - this.oldest) >>> 0 < this.count && this.entries.streamOf(number) === stream;
   }

@@ -13,10 +13,7 @@ const SIZE = 7;
 const SPAN_SHIFT = 24;
 const SKIPPED = 1 << 23;
 
-/**
- * Ring buffer of cache metadata, indexed by entry number modulo capacity. An entry's fields are adjacent, because one
- * array per field would cost a cache miss each.
- */
+/** Ring buffer of cache metadata. An entry's fields are adjacent, because separate arrays cost a cache miss each. */
 export class SegmentEntries {
   private readonly numbers: Float64Array;
   private readonly words: Uint32Array;

@@ -11,10 +11,7 @@ interface SequenceRanges {
   lastOf(number: number): number;
 }
 
-/**
- * Maps a stream's sequences to cache entry numbers. The low bits of a sequence choose its slot. If that is taken, as in a
- * sparse stream, the sequence goes to a slower map.
- */
+/** Maps sequences to cache entries by their low bits. A collision, as in a sparse stream, goes to a slower map. */
 export class SegmentIndex {
   /** How many segments in the cache are of this stream. */
   held = 0;

@@ -2,10 +2,7 @@ import type { Peer } from '../../peers/peer.js';
 import { ForwardingMode } from '../../wire/frame.js';
 import type { OriginStream } from './origin-stream.js';
 
-/**
- * A graft or prune of a border link lasts this long, ms. Each expiry tries the usual bridge again, which delays some
- * events if that is still broken.
- */
+/** How long a graft or prune of a border link lasts, ms. Each expiry risks a delay on a bridge that is still broken. */
 export const LEASE_MS = 30_000;
 
 /** A transit lasts this long, ms, unless the receiver renews it. */

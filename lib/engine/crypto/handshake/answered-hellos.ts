@@ -20,10 +20,7 @@ export class AnsweredHellos {
   private readonly answered = new Map<number, string[]>();
   private readonly copies = new RateLimit(COPIES_PER_SECOND, COPIES_PER_SECOND);
 
-  /**
-   * Whether the envelope is a replay that must not be answered.
-   * @param address the source, as encoded by `writeAddress`.
-   */
+  /** Whether the envelope is a replay that must not be answered. `address` is its source, from `writeAddress()`. */
   has(now: number, nonce: Uint8Array, address: Uint8Array): boolean {
     const addresses = this.answered.get(fingerprint(nonce));
     if (addresses === undefined) return false;

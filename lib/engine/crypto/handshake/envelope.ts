@@ -3,16 +3,11 @@ import sodium from '../../base/sodium.cjs';
 import type { PreSharedKey } from '../keyring.js';
 
 /**
- * The envelope of handshake datagrams: `nonce (24 random bytes) || secretbox(envelope key, nonce, body)`. It makes them
- * look random and rejects senders without a pre-shared key before parsing. Authentication relies on the BLAKE2b MACs
- * inside, because XSalsa20-Poly1305 is not key-committing.
- *
- * The key is found by trial decryption. Caching it per address would save little, and add a table that unauthenticated
- * senders could fill.
+ * The envelope makes handshake datagrams look random. See "Datagrams" in docs/internals/protocol/handshake.md. Its key
+ * is found by trial. A cache per address would save little, and unauthenticated senders could fill it.
  */
 export const ENVELOPE_NONCE_BYTES = 24;
 export const BOX_TAG_BYTES = 16;
-/** What the envelope adds to its body. */
 export const ENVELOPE_OVERHEAD = ENVELOPE_NONCE_BYTES + BOX_TAG_BYTES;
 
 /** Handshake datagram sizes. The min is a GoTeam without payload; the max must fit a full OkBoss (1,164 bytes). */

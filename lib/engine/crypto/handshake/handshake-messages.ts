@@ -29,10 +29,7 @@ export const OHAI_BYTES = SIGNED_OHAI_BYTES + MAC_BYTES;
 export const OKBOSS_HEAD_BYTES = 108;
 /** Before the inner box of a GoTeam: type, version, 0, 0, initiator's index. */
 export const GOTEAM_HEAD_BYTES = 8;
-/**
- * A GoTeam's inner box starts with fresh random bytes and the responder's index. Without these bytes, a replayed OkBoss
- * would recreate the keys and reuse nonces.
- */
+/** Fresh random bytes in a GoTeam. Without them, a replayed OkBoss would recreate the keys and reuse nonces. */
 export const RESPONDER_RANDOM_BYTES = 32;
 export const GOTEAM_SECRET_BYTES = RESPONDER_RANDOM_BYTES + 4;
 /** Max payload of OkBoss and GoTeam. Keeps both below the base datagram size of 1,200 bytes. */

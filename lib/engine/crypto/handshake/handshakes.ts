@@ -20,7 +20,6 @@ export const WARNING_INTERVAL_MS = 10_000;
 
 /** Runs a node's handshakes (Hello, Ohai, OkBoss, GoTeam), as both initiator and responder. */
 export class Handshakes {
-  /** How many datagrams were dropped, by reason. */
   readonly drops = Object.fromEntries(HANDSHAKE_DROPS.map(reason => [reason, 0])) as Record<HandshakeDrop, number>;
   /** When to call `timeout()`. It is stored when it moves, because the host asks after each input. */
   deadline = Infinity;

@@ -68,7 +68,6 @@ export class Initiator {
     return this.byAddress.size;
   }
 
-  /** Whether node `id` has answered a pending handshake after `since`. */
   isAnsweredSince(to: Endpoint, since: number, id: NodeId): boolean {
     const pending = this.byAddress.get(formatEndpoint(to));
     return pending !== undefined && pending.answeredAt > since && pending.remoteId === id;
@@ -232,10 +231,7 @@ export class Initiator {
     return expectedId === undefined ? (this.options.isKnownNode?.(id, to) ?? true) : id === expectedId;
   }
 
-  /**
-   * Whether a dial without an expected id reached an existing peer, as with a seed that has two addresses. A second
-   * session would look like an address change.
-   */
+  /** Whether a dial has reached an existing peer at another address. A second session would look like a move. */
   private isKnown(pending: PendingHandshake, id: NodeId): boolean {
     if (id === pending.occupant) return true;
     return pending.expectedId === undefined && this.options.isPeer?.(id) === true;
@@ -275,9 +271,7 @@ export class Initiator {
     else this.schedule(pending, Infinity);
   }
 
-  /**
-   * Restarts with the primary key. Falling back to others would let an attacker force the oldest by dropping Hellos.
-   */
+  /** Restarts with the primary key. A fallback would let an attacker force the oldest key by dropping Hellos. */
   private usePrimary(now: number, pending: PendingHandshake): void {
     pending.key = this.keyring.primary;
     pending.giveUpAt = now + GIVE_UP_MS;
@@ -376,7 +370,6 @@ function isSuperseded(pending: PendingHandshake, expectedId: NodeId | undefined)
 
 const paddingByte = new Uint8Array(1);
 
-/** When each address was dialled last. */
 export class RecentDials {
   private readonly dialledAt = new Map<string, number>();
 

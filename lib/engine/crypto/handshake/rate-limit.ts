@@ -10,7 +10,6 @@ export class RateLimit {
     this.tokens = burst;
   }
 
-  /** Takes tokens if there are enough. */
   take(now: number, count = 1): boolean {
     if (now > this.updatedAt) {
       this.tokens = Math.min(this.burst, this.tokens + ((now - this.updatedAt) * this.rate) / 1000);

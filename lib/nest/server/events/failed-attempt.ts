@@ -12,7 +12,6 @@ export interface Thrown extends Pick<Retries, 'retryIf'> {
 export interface FailedAttempt {
   readonly context: GwyhContext;
   readonly group: string;
-  /** How many the event has. */
   readonly attempts: number;
   /** At least one. */
   readonly thrown: readonly Thrown[];

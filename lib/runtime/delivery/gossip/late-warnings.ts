@@ -16,10 +16,7 @@ interface QueuedEvents {
   warned: number;
 }
 
-/**
- * An event in the send queue has no sequence yet, so no listener can tell that it is overdue. Its emitter says so in a
- * notice, which passes the queue.
- */
+/** Says in a notice that queued events are overdue. They have no sequence yet, so no listener could tell. */
 export class LateWarnings {
   private readonly lanes = new Map<Lane, QueuedEvents>();
   private readonly timer = new Timer(() => this.tick());

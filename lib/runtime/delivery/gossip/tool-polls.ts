@@ -5,10 +5,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 const REPEATS = 4;
 const INTERVAL_MS = 1_000;
 
-/**
- * Repeats the last poll of a burst while a tool is connected. A tool's full link can drop all polls of a short burst, and
- * the tool would never learn that it was left behind.
- */
+/** Repeats a burst's last poll, or a tool whose full link drops them all would never learn that it was left behind. */
 export class ToolPolls {
   private round = 0;
   private repeatsLeft = 0;

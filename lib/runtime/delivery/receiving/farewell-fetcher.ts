@@ -38,11 +38,7 @@ type FetcherParts = Pick<
   'engine' | 'interest' | 'join' | 'messenger' | 'missed' | 'preambles' | 'scheduler'
 >;
 
-/**
- * Follows a closing emitter's referral if that names this node as lacking events, or if the emitter may not have known
- * what this node wants. That is so only after this node has joined or added a pattern, or after the two were cut off from
- * each other. All other members pay nothing.
- */
+/** Fetches a farewell if this node may need it. See "An emitter ends" in docs/internals/protocol/direct-events.md. */
 export class FarewellFetcher {
   private readonly fetches = new Map<NodeId, Fetch>();
   private readonly decoder = new EventsDecoder();

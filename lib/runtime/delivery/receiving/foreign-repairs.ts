@@ -1,9 +1,6 @@
 import type { Inbox } from './inbox.js';
 
-/**
- * A repair from a member of another service leaves out the events for this node's service. This class keeps such a repair
- * from skipping one of them in silence.
- */
+/** Keeps a repair from another service, which leaves out this service's events, from skipping one in silence. */
 export class ForeignRepairs {
   /** The last event for this node's service that is known to exist. */
   private expected = 0;

@@ -51,7 +51,6 @@ export function channelIdOf(name: string): string {
   return PREFIX + name;
 }
 
-/** The lane of cache invalidations. */
 export const CACHE_LANE = channelIdOf('gwyh.cache');
 
 /** The reverse of `channelIdOf()`. Undefined for the application's lane. */

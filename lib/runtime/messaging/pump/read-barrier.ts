@@ -43,10 +43,7 @@ export class ReadBarrier {
     private readonly host: ReadBarrierHost,
   ) {}
 
-  /**
-   * Returns undefined if the reader need not wait. After the wait, it need not wait again.
-   * @param mustLook whether to look at the socket even within `UNCHECKED_WORK_MS` of the last look.
-   */
+  /** Returns undefined if the reader need not wait. One wait is enough. `mustLook` overrides `UNCHECKED_WORK_MS`. */
   wait(mustLook = false): Promise<void> | undefined {
     if (this.isOpen) return undefined;
     if (mustLook) {

@@ -4,7 +4,6 @@ import { type Clock, type Log, LogThrottle } from '../../../shared/index.js';
 const LOGGED_MS = 1_000;
 const LOG_INTERVAL_MS = 30_000;
 
-/** Counts and logs the time in which emits wait. */
 export class BackpressureWarnings {
   /** Total time in which at least one emit waited, ms. */
   totalMs = 0;

@@ -1,7 +1,6 @@
 import type { DatagramNetwork } from '../datagram-network.js';
 import { formatHostPort, type HostPort } from '../host-port.js';
 
-/** A changing list of seeds. */
 export interface SeedProvider {
   /** Identifies the provider in messages. */
   readonly name: string;

@@ -83,7 +83,6 @@ export class Router {
     this.version++;
   }
 
-  /** Chooses one member, other than the excluded ones. */
   choose(query: RouteQuery, excluded: readonly NodeId[] | undefined, now: number): Target | Delay | NoTarget {
     if (query.member !== undefined) return this.chooseNamed(query, query.member, now);
     const { balancer, starting } = this.routeOf(query);
