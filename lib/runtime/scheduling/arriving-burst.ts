@@ -22,6 +22,7 @@ const PROBE_INTERVAL_MS = 300;
 /**
  * The messages that arrive while handlers yield. A sender transmits its next window only once the last is acknowledged,
  * so a pause that ends with an empty socket would leave a burst with its sender, where a crash loses it.
+ * The cost: a feed of large events that share a slow write lags by up to about 60 ms more.
  */
 export class ArrivingBurst {
   private pausedAt = 0;
