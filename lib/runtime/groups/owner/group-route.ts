@@ -1,7 +1,8 @@
 import { type NodeId, put, SequenceHeap } from '../../../engine/index.js';
 import { describeValue } from '../../../shared/index.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
-import type { RouteQuery } from '../../routing/load-balancing/router.js';
+import type { Candidate } from '../../routing/load-balancing/candidate.js';
+import type { Choice, RouteQuery } from '../../routing/load-balancing/router.js';
 import { groupHandlerName } from '../../messaging/group-messages.js';
 import type { Destination } from '../base/known-groups.js';
 import type { MessagingParts } from '../../routing/messaging-parts.js';
@@ -15,6 +16,8 @@ const LIMIT_GAIN = 1 / 8;
 interface RoutedEvent {
   readonly sequence: number;
   readonly body: Uint8Array;
+  readonly key: string | undefined;
+  readonly ranAt: readonly NodeId[];
 }
 
 /** A route's unfinished events at one member. */
@@ -76,8 +79,12 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer<Rout
     return [...this.loads].filter(([, { events, limit }]) => events >= limit).map(([id]) => id);
   }
 
+  get candidates(): readonly Candidate[] {
+    return this.parts.router.candidatesOf(this.query);
+  }
+
   get hasMember(): boolean {
-    return this.parts.router.candidatesOf(this.query).length > 0;
+    return this.candidates.length > 0;
   }
 
   hasCandidate(id: NodeId): boolean {
@@ -85,7 +92,20 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer<Rout
   }
 
   get hasResponsiveMember(): boolean {
-    return this.parts.router.candidatesOf(this.query).some(({ health }) => health.path === 'responsive');
+    return this.candidates.some(({ health }) => health.path === 'responsive');
+  }
+
+  /**
+   * Chooses the member for an event with a key. Its first attempt goes to the key's member. A further one goes to the
+   * member that would get the key next, so the event tries every member before any gets it twice.
+   */
+  chooseForKey({ key, ranAt }: Event, excluded: readonly NodeId[] | undefined, now: number): Choice {
+    const { router } = this.parts;
+    for (let first = 0; first < ranAt.length; first++) {
+      const other = router.chooseByKey(this.query, key!, [...ranAt.slice(first), ...(excluded ?? [])], now);
+      if (typeof other === 'object') return other;
+    }
+    return router.chooseByKey(this.query, key!, excluded, now);
   }
 
   /** The queued event that was emitted first. */
@@ -129,16 +149,14 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer<Rout
     const { query } = this;
     if (this.isStuck(now)) return false;
     if (query.member !== undefined) return this.isWorthWaitingFor(query.member);
-    const worker =
-      this.member ??
-      this.parts.router.candidatesOf(query).find(({ member }) => this.isWorthWaitingFor(member.id))?.member.id;
+    const worker = this.member ?? this.candidates.find(({ member }) => this.isWorthWaitingFor(member.id))?.member.id;
     this.awaited = worker ?? this.awaited;
     return worker !== undefined;
   }
 
   override describe(): string {
     if (this.query.member !== undefined) return this.parts.labels.nameOf(this.query.member);
-    const awaited = this.awaited || (this.parts.router.candidatesOf(this.query)[0]?.member.id ?? '');
+    const awaited = this.awaited || (this.candidates[0]?.member.id ?? '');
     return `queue group ${describeValue(this.group)} at ${this.parts.labels.nameOf(awaited)}`;
   }
 

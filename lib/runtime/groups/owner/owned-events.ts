@@ -83,10 +83,8 @@ export class OwnedEvents {
 
   /** Whether a member other than this node could run an adopted event. */
   hasOtherMember(message: GroupMessage): boolean {
-    const { router, messenger } = this.parts;
-    return router
-      .candidatesOf(this.routes.forAdopted(message).query)
-      .some(({ member }) => member.id !== messenger.self.id);
+    const { candidates } = this.routes.forAdopted(message);
+    return candidates.some(({ member }) => member.id !== this.parts.messenger.self.id);
   }
 
   /** Moves the events of provisional routes to the subscriptions that have been learned. */

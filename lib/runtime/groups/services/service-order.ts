@@ -20,7 +20,7 @@ export class ServiceOrder {
   private requested: NodeId | undefined;
 
   constructor(
-    private readonly parts: Pick<MessagingParts, 'messenger' | 'reachability' | 'router' | 'scheduler' | 'settings'>,
+    private readonly parts: Pick<MessagingParts, 'messenger' | 'reachability' | 'scheduler' | 'settings'>,
     private readonly dispatcher: Dispatcher,
     private readonly replicas: ServiceSender,
   ) {}
@@ -82,7 +82,7 @@ export class ServiceOrder {
 
   /** Whether the dispatcher has an earlier event for the service that the replica may be about to get. */
   private hasQueuedBefore(sequence: number, service: string, replica: NodeId): boolean {
-    const { router, reachability } = this.parts;
+    const { reachability } = this.parts;
     if (this.dispatcher.isEmpty || reachability.pathOf(replica) === 'cut') return false;
     for (const route of this.dispatcher.routes()) {
       const { query, destination, hasLimits } = route;
@@ -90,7 +90,7 @@ export class ServiceOrder {
       if (destination.service !== service || hasLimits || first.sequence >= sequence || first.isAdopted) continue;
       const mayBeChosen =
         query.member === undefined
-          ? !reachability.isDraining(replica) && router.targetOf(query, replica) !== undefined
+          ? !reachability.isDraining(replica) && route.hasCandidate(replica)
           : query.member === replica;
       if (mayBeChosen) return true;
     }

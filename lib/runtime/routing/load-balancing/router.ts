@@ -58,6 +58,8 @@ export type Delay = 'unknown' | 'joining' | 'silent' | 'down';
 /** Why there is no target at all. `absent`: the requested member is not in the cluster. */
 type NoTarget = 'none' | 'absent' | 'unreachable' | 'unjoined';
 
+export type Choice = Target | Delay | NoTarget;
+
 /** Finds the members that may get a request. */
 export class Router {
   private readonly routes = new Map<string, Route>();
@@ -83,7 +85,7 @@ export class Router {
     this.version++;
   }
 
-  choose(query: RouteQuery, excluded: readonly NodeId[] | undefined, now: number): Target | Delay | NoTarget {
+  choose(query: RouteQuery, excluded: readonly NodeId[] | undefined, now: number): Choice {
     if (query.member !== undefined) return this.chooseNamed(query, query.member, now);
     const { balancer, starting } = this.routeOf(query);
     const initialised = starting.length > 0 ? balancer.choose(starting.concat(excluded ?? []), now) : undefined;
@@ -121,12 +123,7 @@ export class Router {
   }
 
   /** Chooses the member that every node chooses for this key, whatever its load and zone, and even if it is silent. */
-  chooseByKey(
-    query: RouteQuery,
-    key: string,
-    excluded: readonly NodeId[] | undefined,
-    now: number,
-  ): Target | Delay | NoTarget {
+  chooseByKey(query: RouteQuery, key: string, excluded: readonly NodeId[] | undefined, now: number): Choice {
     const { balancer, starting } = this.routeOf(query);
     const reachable = balancer.candidates.filter(
       ({ member, health }) => health.path !== 'cut' && health.path !== 'lost' && !excluded?.includes(member.id),
@@ -177,7 +174,7 @@ export class Router {
       .map(([id, reason]) => ({ id, ...this.directory.nameOf(id), reason }));
   }
 
-  private chooseNamed(query: RouteQuery, id: NodeId, now: number): Target | Delay | NoTarget {
+  private chooseNamed(query: RouteQuery, id: NodeId, now: number): Choice {
     if (this.reachability.isLingering(id)) return 'down';
     if (id !== this.self.id && this.engine.member(id) === undefined) {
       if (this.join.isJoining(now)) return this.join.hasFailed(query.startedAt) ? 'unjoined' : 'joining';
