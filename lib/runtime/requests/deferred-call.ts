@@ -18,24 +18,18 @@ export function deferCall(
     signal?.removeEventListener('abort', abort);
     cancelCall?.();
   };
-  const error = (reason: unknown): void => {
+  const end = (notify: () => void): void => {
     if (isOver) return;
     cancel();
-    observer.error(reason as Error);
+    notify();
   };
+  const error = (reason: unknown): void => end(() => observer.error(reason as Error));
+  const complete: ReplyObserver['complete'] = member => end(() => observer.complete(member));
   const abort = (): void => error(signal!.reason);
   const start = (): void => {
     if (isOver) return;
     try {
-      cancelCall = call({
-        next: (payload, member) => observer.next(payload, member),
-        error,
-        complete: member => {
-          if (isOver) return;
-          cancel();
-          observer.complete(member);
-        },
-      });
+      cancelCall = call({ next: (payload, member) => observer.next(payload, member), error, complete });
     } catch (thrown) {
       error(thrown);
     }
