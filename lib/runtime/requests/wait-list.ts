@@ -38,11 +38,8 @@ export class WaitList {
   add(queueId: string, waiter: Waiter, retryAt: number, checkedAt: number): void {
     const { scheduler } = this;
     if (this.queues.size === 0) this.phase = this.readPhase(checkedAt);
-    const queue: Queue = this.queues.get(queueId) ?? {
-      waiters: new Set(),
-      timer: new Timer(at => this.retry(queue, at)),
-    };
-    this.queues.set(queueId, queue);
+    const create = (): Queue => ({ waiters: new Set(), timer: new Timer(at => this.retry(queue, at)) });
+    const queue = this.queues.getOrInsertComputed(queueId, create);
     queue.waiters.add(waiter);
     if (retryAt < Infinity) scheduler.at(queue.timer, retryAt);
     scheduler.after(this.phaseTimer, PHASE_POLL_MS);

@@ -152,17 +152,13 @@ export class KnownGroups {
 
   /** Returns the subscriptions without a service that were not known. */
   addVacancies(vacancies: readonly Vacancy[], now: number): Subscription[] {
-    const added = vacancies
-      .filter(
-        ([fullName, isPattern, zone, , service]) =>
-          !this.subscriptions.has(subscriptionIdOf(fullName, isPattern, zone, service)),
-      )
-      .map(
-        ([fullName, isPattern, zone, ms, service]) =>
-          [this.subscriptionOf(fullName, isPattern, zone, service), now - ms] as const,
-      );
+    const added = new Map<Subscription, number>();
+    for (const [fullName, isPattern, zone, ms, service] of vacancies) {
+      if (this.subscriptions.has(subscriptionIdOf(fullName, isPattern, zone, service))) continue;
+      added.set(this.subscriptionOf(fullName, isPattern, zone, service), now - ms);
+    }
     this.vacant = new Map([...this.vacant, ...added].sort((a, b) => a[1] - b[1]));
-    return added.map(([subscription]) => subscription).filter(isGeneral);
+    return [...added.keys()].filter(isGeneral);
   }
 
   /** Removes the subscriptions that have been vacant since that time, or exceed the limit. Returns those without a service. */
