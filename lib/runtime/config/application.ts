@@ -27,11 +27,8 @@ export function ownApplication(): Application {
 export function parseService(value: unknown, source: string): string {
   const name = typeof value === 'string' ? unquote(value) : value;
   if (isServiceName(name)) return name;
-  throw new GwyhOptionsError(
-    source,
-    value,
-    `use a name of 1 to ${MAX_SERVICE_BYTES} bytes without control characters.`,
-  );
+  const fix = `use a name of 1 to ${MAX_SERVICE_BYTES} bytes without control characters.`;
+  throw new GwyhOptionsError(source, value, fix);
 }
 
 function isServiceName(name: unknown): name is string {

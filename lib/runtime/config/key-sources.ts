@@ -118,10 +118,8 @@ function findPassphraseMistake(passphrase: string): string | undefined {
   if (/^(?:0x)?[0-9a-f]{64}$/i.test(passphrase)) return 'looks like a raw key without the "hex:" prefix';
   if (/^[\w+/-]{43}=$/.test(passphrase)) return 'looks like a raw key without the "base64:" prefix';
   const hasRawKey = EMBEDDED_RAW_KEY.test(passphrase) || RAW_PREFIX.test(passphrase.toLowerCase());
-  return (
-    findMistake(passphrase) ??
-    (hasRawKey ? 'looks like a raw key, but does not start with lowercase "hex:" or "base64:"' : undefined)
-  );
+  const misplaced = 'looks like a raw key, but does not start with lowercase "hex:" or "base64:"';
+  return findMistake(passphrase) ?? (hasRawKey ? misplaced : undefined);
 }
 
 /** The key file format: a JSON array, or keys separated by line breaks or commas, with `#` comment lines. */

@@ -91,12 +91,8 @@ export class GossipedSummaries {
     const positions = fitPositions(this.choosePositions(inbox));
     if (this.areAnnounced(positions, inbox)) return;
     this.silent.delete(inbox);
-    this.notices.send(
-      undefined,
-      Kind.eventPositions,
-      0,
-      encodePositions({ type: 'summary', origin, lane, positions }, now),
-    );
+    const body = encodePositions({ type: 'summary', origin, lane, positions }, now);
+    this.notices.send(undefined, Kind.eventPositions, 0, body);
   }
 
   /** Events arrive in order, so the last position that concerns a listener tells it whether it lacks any. */

@@ -190,12 +190,10 @@ export class KnownGroups {
     if (groups.size === 0) return NONE;
     const subscribed = this.taking(pattern, zones);
     const taking = [...subscribed, ...this.expecting(pattern)];
-    return this.find(pattern, zones)
-      .filter(({ group }) => groups.has(group))
-      .map(destination => ({
-        destination,
-        until: Math.min(...taking.filter(({ group }) => group === destination.group).map(({ since }) => since)),
-      }));
+    const earliestSince = ({ group }: Destination): number =>
+      Math.min(...taking.filter(each => each.group === group).map(({ since }) => since));
+    const destinations = this.find(pattern, zones).filter(({ group }) => groups.has(group));
+    return destinations.map(destination => ({ destination, until: earliestSince(destination) }));
   }
 
   private match(pattern: string, zones: readonly string[] | undefined, service: string | undefined): Destination[] {

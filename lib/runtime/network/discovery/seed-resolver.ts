@@ -208,10 +208,8 @@ export class SeedResolver {
       if (signal.aborted) return;
       this.failed.delete(name);
       if (addresses.length === 0 && this.resolved.get(name)?.length !== 0) this.warnOfFamily(name);
-      this.resolved.set(
-        name,
-        addresses.map(address => ({ address, port: seed.port })),
-      );
+      const endpoints = addresses.map(address => ({ address, port: seed.port }));
+      this.resolved.set(name, endpoints);
     } catch (error) {
       if (!signal.aborted) this.warnOfFailure(name, error);
     }
