@@ -115,13 +115,7 @@ export class Delivery {
       this.groupSender.receive(message);
       if (message.kind === Kind.groupRefused) this.services.wake();
     });
-    const own = parts.handlers.groups;
-    own.onPlainChange = () => this.services.reviewMember(sender.self);
-    own.onChange = () => {
-      this.groupReceiver.joinedAt = parts.scheduler.now();
-      this.updateGroups(sender.self);
-    };
-    own.onChange();
+    this.ownGroupsChanged();
   }
 
   get metrics(): Record<string, number> {
@@ -159,6 +153,11 @@ export class Delivery {
     this.sender.sendBeforeRequest(to);
     this.groupSender.sendBeforeRequest(to);
     this.order.sendBeforeRequest(to);
+  }
+
+  ownGroupsChanged(): void {
+    this.groupReceiver.joinedAt = this.parts.scheduler.now();
+    this.updateGroups(this.sender.self);
   }
 
   beginDrain(): void {

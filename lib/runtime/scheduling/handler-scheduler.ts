@@ -82,8 +82,6 @@ class SenderQueue implements ReadyQueue {
  */
 export class HandlerScheduler {
   readonly slice: TimeSlice;
-  /** Undefined until the node runs. */
-  source: MessageSource | undefined;
   /** Calls that wait for the measurement: a function and its two arguments each. */
   private readonly deferred = new Fifo<unknown>();
   private readonly senders = new Map<string, SenderQueue>();
@@ -91,11 +89,12 @@ export class HandlerScheduler {
   private isResuming = false;
   private isCallingDeferred = false;
 
-  constructor(clock: SliceClock) {
-    this.slice = new TimeSlice(clock, {
-      hasInput: () => this.source?.hasInput() ?? false,
-      resume: () => this.resume(),
-    });
+  /** @param source returns undefined until the node runs. */
+  constructor(
+    clock: SliceClock,
+    private readonly source: () => MessageSource | undefined = () => undefined,
+  ) {
+    this.slice = new TimeSlice(clock, { hasInput: () => source()?.hasInput() ?? false, resume: () => this.resume() });
   }
 
   /** Whether a handler may start now. */
@@ -187,13 +186,13 @@ export class HandlerScheduler {
     // On a virtual clock, each handler is measured as soon as it returns.
     if (this.isResuming) return;
     if (this.deferred.length > 0 || (this.ready.size > 0 && this.isOpen)) this.startWaiting();
-    if (this.slice.state !== 'measuring') this.source?.afterHandlers();
+    if (this.slice.state !== 'measuring') this.source()?.afterHandlers();
   }
 
   private startWaiting(): void {
     this.isResuming = true;
     try {
-      this.source?.beforeHandlers();
+      this.source()?.beforeHandlers();
       this.callDeferred(this.isNotMeasuring);
       // A queue that is added again comes up again in this loop.
       for (const queue of this.ready) {

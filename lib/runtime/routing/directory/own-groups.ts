@@ -38,11 +38,14 @@ export interface IncomingGroupEvent {
 /** Returns false to refuse the event. Must not throw. */
 export type GroupListener = (message: GroupMessage, event: IncomingGroupEvent) => boolean;
 
+export interface GroupsObserver {
+  /** Called once for all patterns of a `join()`, so that the node's own waiting events keep their order. */
+  ownGroupsChanged(): void;
+  plainHandlersChanged(): void;
+}
+
 /** The queue groups that this node is a member of. They can be joined before the node starts. */
 export class OwnGroups {
-  /** Called once for all patterns of a `join()`, so that the node's own waiting events keep their order. */
-  onChange: (() => void) | undefined;
-  onPlainChange: (() => void) | undefined;
   /** Whether the application takes the events that this node gives up, be they its own or adopted ones. */
   takesDeadLetters = (): boolean => false;
   /** Set while such an application runs, so that other nodes may send it the dead letters of its service. */
@@ -57,6 +60,7 @@ export class OwnGroups {
       add(name: string, handler: RequestHandler, options: ServeOptions, extraBytes: number): () => void;
       changed(): void;
     },
+    private readonly observer: GroupsObserver,
   ) {}
 
   get isEmpty(): boolean {
@@ -82,7 +86,7 @@ export class OwnGroups {
       this.plainListeners.set(listener, new LaneInterest(0, patterns));
     else if (!this.plainListeners.delete(listener)) return;
     this.handlers.changed();
-    this.onPlainChange?.();
+    this.observer.plainHandlersChanged();
   }
 
   /** Advertises all patterns, or none and throws a GwyhOptionsError. Returns a function that withdraws them. */
@@ -97,7 +101,7 @@ export class OwnGroups {
       this.attempts = this.attempts.filter(([group]) => !retried.has(group));
       for (const remove of removers) remove();
       for (const { group } of patterns) this.listeners.delete(group);
-      this.onChange?.();
+      this.observer.ownGroupsChanged();
     };
     try {
       for (const { group, pattern, wildcards, attempts, backoff } of patterns) {
@@ -115,7 +119,7 @@ export class OwnGroups {
       leave();
       throw error;
     }
-    this.onChange?.();
+    this.observer.ownGroupsChanged();
     return leave;
   }
 }

@@ -13,7 +13,7 @@ import type { Meters } from '../../monitoring/statistics/meters.js';
 import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
 import type { Handling } from './handling.js';
 import { APPLICATION_LANE, type Interest, OwnInterest } from './interest.js';
-import { OwnGroups } from './own-groups.js';
+import { type GroupsObserver, OwnGroups } from './own-groups.js';
 import type { ShutdownState } from '../../base/shutdown-state.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { type HandlerName, handlerName } from '../../messaging/messages.js';
@@ -40,7 +40,7 @@ export interface Registration extends Account {
 
 /** This node's handlers and tags. They can be set before the node starts. */
 export class OwnHandlers {
-  readonly groups = new OwnGroups(this);
+  readonly groups: OwnGroups;
   readonly interest: OwnInterest;
   tags: Tags;
   private readonly byFullName = new Map<string, Registration>();
@@ -53,8 +53,9 @@ export class OwnHandlers {
     private readonly settings: NodeSettings,
     readonly meters: Meters,
     private readonly shutdown: ShutdownState,
-    private readonly onChange: () => void,
+    private readonly observer: GroupsObserver & { handlersChanged(): void },
   ) {
+    this.groups = new OwnGroups(this, observer);
     this.tags = settings.tags;
     this.interest = new OwnInterest(settings.maxMessageBytes, settings.network, () => this.changed());
   }
@@ -143,7 +144,7 @@ export class OwnHandlers {
   changed(): void {
     this.cachedProfile = undefined;
     this.patterns = undefined;
-    this.onChange();
+    this.observer.handlersChanged();
   }
 
   private describeHandling(interest: Interest | undefined): Handling {

@@ -77,7 +77,8 @@ it('slow handlers start in batches of 100 ms, and yield for two turns after each
 
 it('they yield for longer while input is unread', () => {
   let unreadTurns = 4;
-  scheduler.source = { hasInput: () => unreadTurns-- > 0, beforeHandlers() {}, afterHandlers() {} };
+  const source = { hasInput: () => unreadTurns-- > 0, beforeHandlers() {}, afterHandlers() {} };
+  scheduler = new HandlerScheduler(clock, () => source);
   deliver(30, new HandlerCost(), 10);
   react();
   for (const _ of upTo(4)) turn();

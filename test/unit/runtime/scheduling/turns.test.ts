@@ -3,15 +3,16 @@ import { HandlerScheduler } from '../../../../lib/runtime/scheduling/handler-sch
 import { HandlerCost } from '../../../../lib/runtime/scheduling/time-slice.js';
 import { times } from '../backlog/lab.js';
 
-let now, reactions, turns, scheduler, slice, steps;
+let now, reactions, turns, scheduler, slice, steps, source;
 
 beforeEach(() => {
-  [now, reactions, turns, steps] = [0, [], [], []];
-  scheduler = new HandlerScheduler({
+  [now, reactions, turns, steps, source] = [0, [], [], [], undefined];
+  const clock = {
     now: () => now,
     afterReactions: callback => reactions.push(callback),
     endOfTurn: callback => turns.push(callback),
-  });
+  };
+  scheduler = new HandlerScheduler(clock, () => source);
   ({ slice } = scheduler);
 });
 
@@ -56,7 +57,7 @@ describe('a time slice', () => {
   });
 
   it('yields to endless input for 30 ms', () => {
-    scheduler.source = { hasInput: () => true, beforeHandlers() {}, afterHandlers() {} };
+    source = { hasInput: () => true, beforeHandlers() {}, afterHandlers() {} };
     now = 1_000;
     run(30);
     times(29, () => turn(1));
@@ -205,7 +206,7 @@ describe('the scheduler', () => {
   });
 
   it('tells the source before waiting handlers start, and when it takes messages again', () => {
-    scheduler.source = { hasInput: () => false, beforeHandlers: note('before'), afterHandlers: note('after') };
+    source = { hasInput: () => false, beforeHandlers: note('before'), afterHandlers: note('after') };
     handle(30);
     scheduler.waitInOrder('a', { start: () => handle(0) });
     react();

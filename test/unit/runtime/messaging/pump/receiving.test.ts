@@ -149,7 +149,7 @@ describe('the dispatch', () => {
       expect(lab.heard).toBe(heard);
       lab.endTurn();
       lab.queueEvents();
-      pump.handlers.source.afterHandlers();
+      pump.afterHandlers();
       expect([lab.heard, lab.turns]).toEqual([2, []]);
     },
   );
@@ -157,7 +157,7 @@ describe('the dispatch', () => {
   it('tells the handlers of input: once after a full read, and while events or datagrams wait', () => {
     const hasInputAfter = reads => {
       lab.receive(reads, LARGE_BYTES);
-      return pump.handlers.source.hasInput();
+      return pump.hasInput();
     };
     expect([READS_PER_TURN - 1, READS_PER_TURN, 0].map(hasInputAfter)).toEqual([false, true, false]);
     lab.queueEvents(MAX_EVENTS);
@@ -188,7 +188,7 @@ describe('a reader', () => {
 
   it.each([
     ['an event', () => [lab.queueEvents(), pump.drain()]],
-    ['waiting handlers', () => pump.handlers.source.beforeHandlers()],
+    ['waiting handlers', () => pump.beforeHandlers()],
   ])('is not held if it runs for %s', (_, act) => {
     act();
     expect(pump.whenInputHandled()).toBeUndefined();

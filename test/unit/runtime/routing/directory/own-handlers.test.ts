@@ -12,17 +12,17 @@ const pattern = (group, name, more = {}) => ({ group, pattern: name, wildcards: 
 function setUp(settings = {}) {
   const network = { now: () => 0 };
   const shutdown = new ShutdownState(0);
-  const onChange = vi.fn<() => void>();
+  const [onChange, ownGroupsChanged, plainHandlersChanged] = [1, 2, 3].map(() => vi.fn<() => void>());
   const handlers = new OwnHandlers(
     {},
     { tags: {}, network, maxMessageBytes: 1, ...settings },
     new Meters(network),
     shutdown,
-    onChange,
+    { handlersChanged: onChange, ownGroupsChanged, plainHandlersChanged },
   );
   const enter = phase => (shutdown.enter(phase, 0), handlers.changed());
   const catalog = () => JSON.parse(handlers.profile.catalog.json);
-  return { handlers, groups: handlers.groups, onChange, enter, catalog };
+  return { handlers, groups: handlers.groups, onChange, ownGroupsChanged, plainHandlersChanged, enter, catalog };
 }
 
 /** Each name takes 1,024 of the 122,880 bytes that a node may advertise. */
@@ -136,8 +136,7 @@ describe('a catalog', () => {
 
 describe('queue groups', () => {
   it('list every pattern of a group that retries, until it is left', () => {
-    const { groups, catalog } = setUp();
-    groups.onChange = vi.fn<() => void>();
+    const { groups, ownGroupsChanged, catalog } = setUp();
     const backoff = { initialMs: 5, maxMs: 9 };
     groups.join([pattern('kept', 'k', { attempts: 2 })], handler);
     const leave = groups.join(
@@ -148,7 +147,7 @@ describe('queue groups', () => {
     expect(catalog().attempts).toEqual([kept, ['g', 'a', false, 3, 5, 9], ['g', 'b', false, 1]]);
     leave();
     expect(catalog()).toMatchObject({ names: ['gwyh.queue:kept\0k'], attempts: [kept] });
-    expect([groups.listenerOf({ group: 'g' }), groups.onChange.mock.calls.length]).toEqual([undefined, 3]);
+    expect([groups.listenerOf({ group: 'g' }), ownGroupsChanged.mock.calls.length]).toEqual([undefined, 3]);
   });
 
   it('are joined by one server, with all patterns or none', () => {
@@ -170,8 +169,7 @@ describe('queue groups', () => {
 
 describe('handlers outside groups', () => {
   it('are announced when they come and go', () => {
-    const { groups, onChange } = setUp();
-    groups.onPlainChange = vi.fn<() => void>();
+    const { groups, onChange, plainHandlersChanged } = setUp();
     const steps = [
       undefined,
       { names: ['a'], wildcards: [] },
@@ -179,7 +177,7 @@ describe('handlers outside groups', () => {
       { names: [], wildcards: [] },
     ];
     expect(steps.map(each => (groups.listen(handler, each), groups.plain))).toEqual(steps.with(3, undefined));
-    expect([onChange, groups.onPlainChange].map(({ mock }) => mock.calls.length)).toEqual([3, 3]);
+    expect([onChange, plainHandlersChanged].map(({ mock }) => mock.calls.length)).toEqual([3, 3]);
   });
 
   it.each([
