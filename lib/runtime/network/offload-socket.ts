@@ -150,18 +150,17 @@ export class OffloadSocket implements DatagramSocket {
 
   /** Returns false if the send buffer is full. Call again with the same run then. */
   private transmit(to: Endpoint, bytes: Uint8Array, segmentBytes: number): boolean {
-    const address = this.addresses.encode(to);
-    // Only a forged datagram comes from port 0.
-    if (to.port === 0) this.sendErrors++;
-    else if (address === undefined) this.fail('EAFNOSUPPORT', to);
-    else if (bytes.length <= segmentBytes) return this.sendOne(to, address, bytes) !== 'EAGAIN';
-    else if (!this.offload.isActive || this.sentBytes > 0) return this.sendEach(to, address, bytes, segmentBytes);
-    else {
-      const code = this.call(address, bytes, segmentBytes);
-      if (code === undefined || code === 'EAGAIN') return code === undefined;
-      return this.sendEach(to, address, bytes, segmentBytes, code);
+    const address = this.addresses.destinationOf(to);
+    if (address === undefined) {
+      if (to.port === 0) this.sendErrors++;
+      else this.fail('EAFNOSUPPORT', to);
+      return true;
     }
-    return true;
+    if (bytes.length <= segmentBytes) return this.sendOne(to, address, bytes) !== 'EAGAIN';
+    if (!this.offload.isActive || this.sentBytes > 0) return this.sendEach(to, address, bytes, segmentBytes);
+    const code = this.call(address, bytes, segmentBytes);
+    if (code === undefined || code === 'EAGAIN') return code === undefined;
+    return this.sendEach(to, address, bytes, segmentBytes, code);
   }
 
   /** @param runError why the datagrams could not leave together. */
@@ -195,20 +194,19 @@ export class OffloadSocket implements DatagramSocket {
   }
 
   /** Returns the error code, if any. @param segmentBytes 0 for a single datagram. */
-  private call(address: Uint8Array, bytes: Uint8Array, segmentBytes: number): string | undefined {
+  private call(address: Uint8Array, bytes: Uint8Array, segmentBytes: number, attempt = 1): string | undefined {
     const { libc, fd } = this;
-    for (let attempt = 1; ; attempt++) {
-      const result =
-        segmentBytes === 0
-          ? libc.sendto(fd, bytes, bytes.length, 0, address, address.length)
-          : libc.sendSegments(fd, bytes, segmentBytes, address);
-      if (result >= 0) return undefined;
-      const code = this.lastError();
-      // A full interface queue is packet loss, which the kernel reports only because of IP_RECVERR.
-      if (code === 'ENOBUFS') return undefined;
-      // No ICMP error causes EPERM. A firewall that rejects also answers with ICMP, which would hide it on a retry.
-      if (code === 'EAGAIN' || code === 'EPERM' || attempt === SEND_ATTEMPTS) return code;
-    }
+    const result =
+      segmentBytes === 0
+        ? libc.sendto(fd, bytes, bytes.length, 0, address, address.length)
+        : libc.sendSegments(fd, bytes, segmentBytes, address);
+    if (result >= 0) return undefined;
+    const code = this.lastError();
+    // A full interface queue is packet loss, which the kernel reports only because of IP_RECVERR.
+    if (code === 'ENOBUFS') return undefined;
+    // No ICMP error causes EPERM. A firewall that rejects also answers with ICMP, which would hide it on a retry.
+    if (code === 'EAGAIN' || code === 'EPERM' || attempt === SEND_ATTEMPTS) return code;
+    return this.call(address, bytes, segmentBytes, attempt + 1);
   }
 
   /**
