@@ -28,17 +28,19 @@ export class DatagramSender {
 
   /** Sends all there is. False when the socket is full before that. */
   send(): boolean {
-    const { socket } = this;
-    for (;;) {
-      const { queuedBytes } = socket;
-      if (queuedBytes > SOCKET_QUEUE_BYTES) return false;
-      if (!this.sendSome(queuedBytes === 0 && socket.releasesSent === true)) return true;
-    }
+    while (!this.isSocketFull) if (!this.sendSome()) return true;
+    return false;
   }
 
-  /** Sends one batch and returns whether more may follow. `haveLeft` lets the engine reuse earlier buffers. */
-  private sendSome(haveLeft: boolean): boolean {
+  private get isSocketFull(): boolean {
+    return this.socket.queuedBytes > SOCKET_QUEUE_BYTES;
+  }
+
+  /** Sends one batch and returns whether more may follow. */
+  private sendSome(): boolean {
     const { engine, socket, transmits } = this;
+    // The engine may then reuse earlier buffers.
+    const haveLeft = socket.queuedBytes === 0 && socket.releasesSent === true;
     let count = 0;
     let bytes = 0;
     const takesRuns = socket.offload?.isActive === true;

@@ -15,20 +15,21 @@ export const MAX_CATCH_UP_MS = 10;
 const CHECKS_PER_OPENING = 16;
 
 interface ReadBarrierHost {
+  /** The number of datagrams that have been read so far. */
+  readonly arrivals: number;
   /** Whether datagrams have been read whose events are not dispatched yet. */
-  hasUnhandled(): boolean;
+  readonly hasUnhandled: boolean;
   /** Dispatches them, within the budget of a turn. */
-  handle(): void;
-  afterReactions(callback: () => void): void;
+  drain(): void;
 }
 
 /** Lets a reader of a cache wait for the datagrams that have arrived, since one of them may be an invalidation. */
 export class ReadBarrier {
-  /** Datagrams read since the last look at the socket. Unknown at first, so there may be more. */
-  arrivals = READS_PER_TURN;
   /** Whether whatever started the running code and its promise callbacks cannot have overtaken a datagram. */
   isOpen = false;
   private checks = 0;
+  /** The host's count of datagrams at the last look at the socket. Before the first, there may be any number more. */
+  private arrivalsAtLook = -Infinity;
   private caughtUp: Promise<void> | undefined;
   /** The event loop's total working time when the socket was last looked at, ms. */
   private checkedAtWorkMs = -Infinity;
@@ -38,7 +39,7 @@ export class ReadBarrier {
   private readonly furtherTurns = new WorkTimer(() => this.network.cpuTime?.());
 
   constructor(
-    private readonly network: Pick<DatagramNetwork, 'now' | 'cpuTime' | 'idleTime' | 'endOfTurn'>,
+    private readonly network: Pick<DatagramNetwork, 'now' | 'cpuTime' | 'idleTime' | 'endOfTurn' | 'afterReactions'>,
     private readonly socket: Pick<DatagramSocket, 'input'>,
     private readonly host: ReadBarrierHost,
   ) {}
@@ -60,7 +61,7 @@ export class ReadBarrier {
   open(): void {
     if (this.isOpen) return;
     this.isOpen = true;
-    this.host.afterReactions(this.close);
+    this.network.afterReactions!(this.close);
   }
 
   private readonly close = (): void => {
@@ -69,7 +70,7 @@ export class ReadBarrier {
 
   private mayHaveInput(): boolean {
     const { input } = this.socket;
-    if (input?.isReadDue || this.host.hasUnhandled()) return true;
+    if (input?.isReadDue || this.host.hasUnhandled) return true;
     const now = this.network.now();
     if (now < this.nextCheckAt) return false;
     const workMs = this.workMs(now);
@@ -98,9 +99,9 @@ export class ReadBarrier {
   private catchUp(resolve: () => void): void {
     const { network, host, furtherTurns } = this;
     this.socket.input?.read();
-    if (host.hasUnhandled()) host.handle();
-    const hasMore = this.arrivals >= READS_PER_TURN || host.hasUnhandled();
-    this.arrivals = 0;
+    if (host.hasUnhandled) host.drain();
+    const hasMore = host.arrivals - this.arrivalsAtLook >= READS_PER_TURN || host.hasUnhandled;
+    this.arrivalsAtLook = host.arrivals;
     const now = network.now();
     if (hasMore && !furtherTurns.isRunning) furtherTurns.start(now, true);
     if (hasMore && furtherTurns.workMs(now) < MAX_CATCH_UP_MS) return this.startCatchUp(resolve);
@@ -114,7 +115,7 @@ export class ReadBarrier {
   private recordCheck(now: number, workMs: number): void {
     this.checkedAtWorkMs = workMs;
     this.nextCheckAt = now + UNCHECKED_WORK_MS;
-    this.arrivals = 0;
+    this.arrivalsAtLook = this.host.arrivals;
   }
 
   private workMs(now: number): number {

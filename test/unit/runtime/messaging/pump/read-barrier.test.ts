@@ -6,7 +6,16 @@ import {
 } from '../../../../../lib/runtime/messaging/pump/read-barrier.js';
 
 function setUp({ hasInput = true } = {}) {
-  const loop = { now: 0, idle: 0, throttled: 0, isFlooded: false, turns: [], reactions: [] };
+  const loop = {
+    now: 0,
+    idle: 0,
+    throttled: 0,
+    arrivals: 0,
+    hasUnhandled: false,
+    drain() {},
+    turns: [],
+    reactions: [],
+  };
   const input = { isReadDue: false, peek: vi.fn<() => boolean>(() => false), read() {} };
   const barrier = new ReadBarrier(
     {
@@ -14,9 +23,10 @@ function setUp({ hasInput = true } = {}) {
       cpuTime: () => loop.now - loop.throttled,
       idleTime: () => loop.idle,
       endOfTurn: turn => loop.turns.push(turn),
+      afterReactions: each => loop.reactions.push(each),
     },
     hasInput ? { input } : {},
-    { hasUnhandled: () => loop.isFlooded, handle() {}, afterReactions: each => loop.reactions.push(each) },
+    loop,
   );
   return { loop, input, barrier };
 }
@@ -65,7 +75,7 @@ it.each([
   const stub = vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
   onTestFinished(() => stub.mockRestore());
   const { loop, barrier } = setUp({ hasInput: false });
-  barrier.arrivals = 0;
+  barrier.arrivalsAtLook = 0;
   void barrier.wait();
   let turns = 0;
   for (; !barrier.isOpen; turns++) loop.turns.shift()();
@@ -74,7 +84,7 @@ it.each([
 
 it('a flood delays a reader for a limited time, and only once', async () => {
   const { loop, barrier } = setUp();
-  loop.isFlooded = true;
+  loop.hasUnhandled = true;
   const wait = barrier.wait();
   for (; loop.turns.length > 0 && loop.now < 100; loop.now++) loop.turns.shift()();
   await wait;
@@ -86,7 +96,7 @@ it.each([
   [100, false],
 ])('after %i ms without the CPU, a reader still waits for the remaining input: %s', (ms, isWaiting) => {
   const { loop, barrier } = setUp();
-  loop.isFlooded = true;
+  loop.hasUnhandled = true;
   void barrier.wait();
   loop.turns.shift()();
   loop.now += ms;
@@ -97,7 +107,7 @@ it.each([
 
 it('a pause in the first turn does not end the wait for the remaining input', () => {
   const { loop, input, barrier } = setUp();
-  loop.isFlooded = true;
+  loop.hasUnhandled = true;
   input.read = () => (loop.now += 200);
   void barrier.wait();
   loop.turns.shift()();
