@@ -17,14 +17,16 @@ const PROBE_LANE = channelIdOf(PROBE_CHANNEL);
 /** Undefined for all zones. */
 export type Zones = readonly string[] | undefined;
 
-/** Who gets the events of one pattern in some zones, or a lane's broadcasts. `Emitter.emit()` describes its arguments. */
-export interface EmitRoute extends Addressing {
+/** The events of one pattern in some zones, or a lane's broadcasts. See the arguments of `Emitter.emit()`. */
+interface Address {
   readonly zones: Zones;
   readonly pattern: string | undefined;
   readonly routedAs: string | undefined;
+}
+
+/** Who gets the events with one address. */
+export interface EmitRoute extends Address, Addressing {
   readonly kind: MessageKind;
-  /** The pattern that queue groups match. Undefined if no group can get the events. */
-  readonly groupPattern: string | undefined;
   readonly groups: readonly Destination[];
   /** Also holds for the node's first event, after which it fetches the profiles that may name further groups. */
   readonly concernsGroups: boolean;
@@ -115,19 +117,12 @@ export class Addresser {
     }
     const known = routes.get(key);
     if (known !== undefined && now < known.expiresAt) return known;
-    const route = this.createRoute(zones?.slice(), pattern, routedAs, now, known?.topic);
-    routes.delete(key);
-    return (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
+    return keep(routes, key, this.createRoute({ zones: zones?.slice(), pattern, routedAs }, now, known?.topic));
   }
 
   /** @param topic that of an expired route, which its last batch may still have. */
-  private createRoute(
-    zones: Zones,
-    pattern: string | undefined,
-    routedAs: string | undefined,
-    now: number,
-    topic?: Topic,
-  ): EmitRoute {
+  private createRoute(address: Address, now: number, topic?: Topic): EmitRoute {
+    const { zones, pattern, routedAs } = address;
     const { audiences } = this;
     const channel = channelOf(zones);
     topic ??= channel === undefined ? new Topic(APPLICATION_LANE, routedAs, zones) : new Topic(channel);
@@ -147,14 +142,23 @@ export class Addresser {
       groupPattern,
       groups,
       concernsGroups: groups.length > 0 || isFirst,
-      isForSelf: this.reachesSelf(zones, pattern, routedAs),
+      isForSelf: this.reachesSelf(address),
       expiresAt: isKnown && !isFirst ? audiences.expireAt : now,
     };
   }
 
-  private reachesSelf(zones: Zones, pattern: string | undefined, routedAs: string | undefined): boolean {
+  private reachesSelf({ zones, pattern, routedAs }: Address): boolean {
     const { settings, interest } = this.parts;
     if (!(settings.deliverToSelf ?? pattern !== undefined) || zones?.includes(settings.zone) === false) return false;
     return interest.of(APPLICATION_LANE)?.matches(routedAs) === true;
   }
+}
+
+function keep(
+  routes: LookupCache<string | undefined, EmitRoute>,
+  key: string | undefined,
+  route: EmitRoute,
+): EmitRoute {
+  routes.delete(key);
+  return (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
 }

@@ -31,7 +31,7 @@ export class EmitSender {
   }
 
   private sendDirectly({ route, payload, now }: OwnEvent): void {
-    const sequence = this.direct.send(route, payload, route.groupPattern, now);
+    const sequence = this.direct.send(route, payload, now);
     if (route.isForSelf) this.own.deliver(payload, sequence);
   }
 
@@ -43,7 +43,7 @@ export class EmitSender {
     const sequence = engine.lastSequence + audience.lane.offset + 1;
     const wait = this.gossip.send(route, payload, zones, now);
     if (!engine.hasHadLink) this.unheard.add(groupPattern, zones, this.unheard.hasOwnListener(route));
-    if (groupPattern !== undefined) this.direct.keepForGroups(route, payload, groupPattern);
+    if (groupPattern !== undefined) this.direct.keepForGroups(route, payload);
     if (route.isForSelf) this.own.deliver(payload, sequence);
     return wait;
   }

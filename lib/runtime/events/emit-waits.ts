@@ -46,12 +46,9 @@ export class EmitWaits {
   }
 
   /** Returns the promise of the emit. It waits for the node's first join, for the consumers, and for the pump. */
-  untilSent(
-    { route, payload }: OwnEvent,
-    forConsumers: Promise<void> | undefined,
-    isObserved?: () => boolean,
-  ): Promise<void> {
+  untilSent(event: OwnEvent, forConsumers: Promise<void> | undefined, isObserved?: () => boolean): Promise<void> {
     const { pump, queue } = this.parts;
+    const { route, payload } = event;
     const isEarly = route.pattern !== undefined && !this.join.isOver;
     const wait = isEarly ? afterBoth(this.forJoin(route, isObserved), forConsumers) : forConsumers;
     return pump.whenSent(route.kind, queue.accepted(payload.length), wait);

@@ -14,6 +14,14 @@ const MAX_EVENTS = 64;
 /** No listener's limit is below this, so an event that may exceed one stays alone. */
 const MAX_SHARED_BYTES = 1_024;
 
+/** An event's topic, and who gets it. */
+export interface Target<Audience> {
+  readonly topic: Topic;
+  readonly audience: Audience;
+  /** The pattern that queue groups match. Undefined if no group can get the event. */
+  readonly groupPattern: string | undefined;
+}
+
 /** Owns the events that have not left yet. Gathers them in a batch, which goes to its listeners and the log once sealed. */
 export class Batcher<Audience extends { readonly lane: Lane }> {
   private open: Batch | undefined;
@@ -40,17 +48,14 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     return this.open && this.audience;
   }
 
-  /**
-   * Copies the payload into the open batch.
-   * @param sequence 0 for a gossiped event.
-   * @param pattern the pattern that queue groups match, if the event is for them too.
-   */
-  add(audience: Audience, topic: Topic, payload: Uint8Array, sequence: number, pattern: string | undefined): void {
-    if (payload.length > MAX_SHARED_BYTES) return this.addAlone(audience, topic, payload, sequence, pattern);
+  /** Copies the payload into the open batch. @param sequence 0 for a gossiped event. */
+  add(to: Target<Audience>, payload: Uint8Array, sequence: number): void {
+    if (payload.length > MAX_SHARED_BYTES) return this.addAlone(to, payload, sequence);
+    const { topic, audience } = to;
     const size = LENGTH_BYTES + payload.length;
-    if (!this.continues(audience, topic, sequence, pattern) || this.length + size > MAX_BYTES) this.seal();
-    if (pattern !== undefined) this.log.groupSequence++;
-    this.open ??= this.create(audience, topic, sequence, pattern, this.page);
+    if (!this.continues(to, sequence) || this.length + size > MAX_BYTES) this.seal();
+    if (this.open === undefined) this.open = this.create(to, sequence, this.page);
+    else this.takeGroupSequence(to);
     const batch = this.open;
     if (topic !== batch.topic) batch.topics ??= Array<Topic>(batch.count).fill(batch.topic);
     batch.topics?.push(topic);
@@ -64,23 +69,15 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
   }
 
   /** Like `add()`, but the event has a batch of its own, which is sealed at once. */
-  addAlone(
-    audience: Audience,
-    topic: Topic,
-    payload: Uint8Array,
-    sequence: number,
-    pattern: string | undefined,
-    entry?: ServiceEntry,
-  ): void {
+  addAlone(to: Target<Audience>, payload: Uint8Array, sequence: number, entry?: ServiceEntry): void {
     this.seal();
     const size = LENGTH_BYTES + payload.length;
     const page = payload.length > MAX_SHARED_BYTES && entry === undefined ? this.log.pages.take(size) : undefined;
-    if (pattern !== undefined) this.log.groupSequence++;
-    const batch = this.create(audience, topic, sequence, pattern, page, entry);
+    const batch = this.create(to, sequence, page, entry);
     batch.payloads = page?.subarray(0, size) ?? allocateKept(size);
     batch.count = 1;
     writeEvent(batch.payloads, 0, payload);
-    this.pass(batch, audience);
+    this.pass(batch, to.audience);
   }
 
   /** Ends the open batch, if there is one. */
@@ -99,7 +96,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
   }
 
   /** Whether the event directly follows the open batch, both for its listeners and for queue groups. */
-  private continues(audience: Audience, topic: Topic, sequence: number, pattern: string | undefined): boolean {
+  private continues({ audience, topic, groupPattern: pattern }: Target<Audience>, sequence: number): boolean {
     const { open } = this;
     if (open === undefined || audience !== this.audience || sequence !== (open.last && open.last + 1)) return false;
     const groupSequence = pattern === undefined ? 0 : this.log.groupSequence + 1;
@@ -107,25 +104,24 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     return followsForGroups && open.groupPattern === (pattern === topic.pattern ? undefined : pattern);
   }
 
-  private create(
-    { lane }: Audience,
-    topic: Topic,
-    sequence: number,
-    pattern: string | undefined,
-    page: Uint8Array | undefined,
-    entry?: ServiceEntry,
-  ): Batch {
+  /** Numbers the event for queue groups. 0 if they do not get it. */
+  private takeGroupSequence({ groupPattern }: Target<Audience>): number {
+    return groupPattern === undefined ? 0 : ++this.log.groupSequence;
+  }
+
+  private create(to: Target<Audience>, sequence: number, page: Uint8Array | undefined, entry?: ServiceEntry): Batch {
+    const { topic, audience, groupPattern } = to;
     return {
       topic,
       topics: undefined,
       last: sequence,
-      groupSequence: pattern === undefined ? 0 : this.log.groupSequence,
-      groupPattern: pattern === topic.pattern ? undefined : pattern,
+      groupSequence: this.takeGroupSequence(to),
+      groupPattern: groupPattern === topic.pattern ? undefined : groupPattern,
       count: 0,
       payloads: NO_BYTES,
       at: Infinity,
-      after: lane.gossiped,
-      broadcastSequence: sequence - lane.offset,
+      after: audience.lane.gossiped,
+      broadcastSequence: sequence - audience.lane.offset,
       holders: 0,
       unsent: 0,
       // The loss of an event for one service is reported as that of a group's event, and not of a broadcast.

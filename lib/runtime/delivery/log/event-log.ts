@@ -81,8 +81,9 @@ export class EventLog {
   }
 
   countUnsent(batch: Batch, sign: 1 | -1): void {
+    const wasWaiting = batch.unsent > 0;
     batch.unsent += sign;
-    if (batch.unsent !== (sign > 0 ? 1 : 0)) return;
+    if (wasWaiting && batch.unsent > 0) return;
     this.waiting += sign * batch.count;
     this.waitingBytes += sign * batch.payloads.length;
   }

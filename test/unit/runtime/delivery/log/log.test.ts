@@ -22,7 +22,7 @@ beforeEach(() => {
 
 const logged = () => log.filter(() => true);
 const add = (sequence, { to = audience, topic = A, bytes = 1, pattern } = {}) =>
-  batcher.add(to, topic, Buffer.alloc(bytes, sequence), sequence, pattern);
+  batcher.add({ audience: to, topic, groupPattern: pattern }, Buffer.alloc(bytes, sequence), sequence);
 
 function seal(...event) {
   add(...event);
