@@ -35,24 +35,23 @@ export class ListenerBacklogs {
   }
 
   deliver(lane: string, event: BroadcastEvent): void {
-    const { channels, scheduler } = this.host;
+    const { channels, listeners, scheduler } = this.host;
+    if (lane === APPLICATION_LANE) scheduler.deliver(this.receive, this.application, event);
     // Invalidations and the like must not wait for anything.
-    if (lane !== APPLICATION_LANE && channels.sendsAhead(lane)) channels.deliverAhead(lane, event);
-    else scheduler.deliver(this.receive, lane, event);
+    else if (channels.sendsAhead(lane)) channels.deliverAhead(lane, event);
+    else scheduler.deliver(this.receive, this.lanes.get(lane) ?? this.addLane(lane, listeners.channel(lane)), event);
   }
 
   close(): void {
     for (const { backlog } of this.lanes.values()) backlog?.clear();
   }
 
-  private readonly receive = (name: string, event: BroadcastEvent): void => {
+  private readonly receive = (lane: Lane, event: BroadcastEvent): void => {
     const { listeners, scheduler } = this.host;
-    const isChannel = name !== APPLICATION_LANE;
-    const lane = isChannel ? (this.lanes.get(name) ?? this.addLane(name, listeners.channel(name))) : this.application;
     const hasListeners = lane.listeners.all.length > 0;
-    const mustWait = hasListeners && scheduler.mustWait(event.origin.id, name);
+    const mustWait = hasListeners && scheduler.mustWait(event.origin.id, lane.name);
     // A server has a backlog of its own.
-    if (!isChannel) listeners.broadcastEvent.emit(event);
+    if (lane === this.application) listeners.broadcastEvent.emit(event);
     if (mustWait) this.hold(lane, event);
     else if (hasListeners) this.start(lane, event);
     event.release();

@@ -1,4 +1,4 @@
-import { type BroadcastEvent, NODE_ID_BYTES, type NodeId, NOTICE_ZONE } from '../../engine/index.js';
+import { type BroadcastEvent, NODE_ID_BYTES, NOTICE_ZONE, type UnicastEvent } from '../../engine/index.js';
 import type { DirectSender } from '../delivery/direct/direct-sender.js';
 import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import { decodeProgress, EventsDecoder, Flag } from '../delivery/messages/direct-messages.js';
@@ -14,6 +14,8 @@ import { decodePreamble } from '../preambles/preamble-codec.js';
 
 const KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair, Kind.preamble];
 
+type Message = Pick<UnicastEvent, 'from' | 'kind' | 'id' | 'body'>;
+
 /** Decodes the events of other nodes and the messages about events, whether unicast or gossip has brought them. */
 export class IncomingMessages {
   private readonly decoder = new EventsDecoder();
@@ -27,9 +29,7 @@ export class IncomingMessages {
     private readonly farewells: FarewellFetcher,
     private readonly order: ServiceOrder,
   ) {
-    parts.messenger.on(KINDS, ({ from, via, kind, id, body }) =>
-      this.receive(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
-    );
+    parts.messenger.on(KINDS, message => this.receive(message, arrivalOf(message), false));
   }
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
@@ -38,14 +38,7 @@ export class IncomingMessages {
   }
 
   /** @param isByNotice whether gossip has carried the message. */
-  receive(
-    from: NodeId,
-    kind: number,
-    id: number,
-    body: Uint8Array | undefined,
-    arrival: Arrival,
-    isByNotice: boolean,
-  ): void {
+  receive({ from, kind, id, body }: Message, arrival: Arrival, isByNotice: boolean): void {
     const { engine, scheduler } = this.parts;
     const { sender, receiver, failedEmitters, farewells, order } = this;
     if (body === undefined) return engine.counters.drop('message_refused');
@@ -92,4 +85,8 @@ export class IncomingMessages {
   private dropMalformed(): void {
     this.parts.engine.counters.drop('malformed');
   }
+}
+
+function arrivalOf({ from, via }: UnicastEvent): Arrival {
+  return via === undefined ? { hops: 1, receivedFrom: from } : { hops: 2, receivedFrom: via };
 }

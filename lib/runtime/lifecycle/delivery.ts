@@ -62,7 +62,7 @@ export class Delivery {
     const { settings, messenger } = parts;
     const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;
     this.notices = new Notices(messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
-      this.incoming.receive(carrier.origin.id, kind, id, body, carrier, true),
+      this.incoming.receive({ from: carrier.origin.id, kind, id, body }, carrier, true),
     );
     const isHandling = (): boolean =>
       this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||

@@ -273,34 +273,43 @@ export class Inbox {
   }
 
   private deliverBatch({ message, arrival }: HeldBatch): void {
-    const { parts, lane } = this;
+    const { parts } = this;
     const { flags, topic, last, after, passes = after, count, payloads } = message;
     const { counters } = parts.engine;
-    const isOrdered = parts.isOrdered(lane);
     if (last > this.delivered) this.deliveries++;
     this.delivered = Math.max(this.delivered, last);
-    this.isMissedDue ||= after > Math.max(this.gossipDelivered, this.gossipOvertaken);
-    if (isOrdered) this.gossipOvertaken = Math.max(this.gossipOvertaken, after);
+    if (after > this.gossipOvertaken) this.overtakeGossip(after);
     if (count === 0) return;
     if (flags & Flag.tooLarge || (count === 1 && isTooLong(topic, payloads, parts.settings.maxMessageBytes))) {
       counters.drop('message_refused');
       return this.reportMissed('too_large', count);
     }
-    const isAfterLaterGossip = passes === QUEUED ? last <= this.followedByGossip : passes < this.gossipDelivered;
-    // An event for a service is exempt, because it may have waited since before this node started.
-    if (isOrdered && isAfterLaterGossip && topic.service === undefined) {
-      // No `missed`: either the events were never promised to this node, or they were reported when the fence timed out.
-      counters.countTooLate(count);
-      return;
-    }
+    const meetsGossip = passes > this.gossipSkipped || passes < this.gossipDelivered;
+    if (meetsGossip && !this.passGossip(message, passes)) return;
     this.hasPassedQueued = passes === QUEUED;
-    if (!this.hasPassedQueued) this.skipGossip(passes);
     if (this.isMissedDue) this.raiseMissed();
     if (topic.service !== undefined) return this.deliverForService(topic, last, payloads.subarray(LENGTH_BYTES));
     counters.countDelivered(count);
     // Sequences must ascend, even if queued gossip has used more of them than the emitter left free.
-    this.lastSequence = isOrdered && passes === after ? Math.max(last, this.lastSequence + count) : last;
+    const isLow = last < this.lastSequence + count && passes === after && parts.isOrdered(this.lane);
+    this.lastSequence = isLow ? this.lastSequence + count : last;
     this.deliverPayloads(payloads, count, this.lastSequence, arrival);
+  }
+
+  private overtakeGossip(after: number): void {
+    this.isMissedDue ||= after > this.gossipDelivered;
+    if (this.parts.isOrdered(this.lane)) this.gossipOvertaken = after;
+  }
+
+  /** Skips the gossiped events that a batch passes. Returns false instead if a later one has been delivered. */
+  private passGossip({ topic, last, count }: EventsMessage, passes: number): boolean {
+    const isAfterLaterGossip = passes === QUEUED ? last <= this.followedByGossip : passes < this.gossipDelivered;
+    // An event for a service is exempt, because it may have waited since before this node started.
+    const isTooLate = isAfterLaterGossip && topic.service === undefined && this.parts.isOrdered(this.lane);
+    // No `missed`: either the events were never promised to this node, or they were reported when the fence timed out.
+    if (isTooLate) this.parts.engine.counters.countTooLate(count);
+    else if (passes !== QUEUED) this.skipGossip(passes);
+    return !isTooLate;
   }
 
   private deliverPayloads(payloads: Uint8Array, count: number, last: number, { hops, receivedFrom }: Arrival): void {
@@ -309,10 +318,8 @@ export class Inbox {
     for (let sequence = last - count + 1; sequence <= last; sequence++) {
       const start = end + LENGTH_BYTES;
       end = start + readUint(payloads, end, LENGTH_BYTES);
-      parts.listenerBacklogs.deliver(
-        lane,
-        new BroadcastEvent(origin, sequence, hops, receivedFrom, payloads, start, end),
-      );
+      const event = new BroadcastEvent(origin, sequence, hops, receivedFrom, payloads, start, end);
+      parts.listenerBacklogs.deliver(lane, event);
     }
   }
 
@@ -326,10 +333,7 @@ export class Inbox {
 
   private deliverGossiped(event: BroadcastEvent, follows: number, offset: number): void {
     const { parts, lane } = this;
-    if (event.sequence <= this.gossipOvertaken) {
-      parts.engine.counters.countTooLate(1);
-      return;
-    }
+    if (event.sequence <= this.gossipOvertaken) return parts.engine.counters.countTooLate(1);
     if (event.sequence <= this.gossipSkipped) return;
     this.followedByGossip = follows;
     this.gossipDelivered = Math.max(this.gossipDelivered, event.sequence);

@@ -41,13 +41,14 @@ export class KeptBatches {
 
   add(batch: KeptBatch): void {
     const { batches } = this;
-    const { payloads } = batch.message;
+    const { message } = batch;
     if (batch.bytes > MAX_BYTES) return;
     // A view keeps its whole buffer in memory. A small buffer is counted, which is cheaper than a copy.
-    const { byteLength } = payloads.buffer;
+    const { byteLength } = message.payloads.buffer;
     if (byteLength <= SMALL_BUFFER_BYTES) batch.bytes = Math.max(batch.bytes, byteLength / 4);
-    const isCopied = byteLength > 4 * batch.bytes;
-    batches.push(isCopied ? { ...batch, message: { ...batch.message, payloads: copyKept(payloads) } } : batch);
+    else if (byteLength > 4 * batch.bytes)
+      batch = { ...batch, message: { ...message, payloads: copyKept(message.payloads) } };
+    batches.push(batch);
     this.bytes += batch.bytes;
     while (this.bytes > MAX_BYTES) this.bytes -= batches.shift()!.bytes;
   }

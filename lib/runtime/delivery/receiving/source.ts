@@ -62,15 +62,6 @@ interface OpenGreeting extends Pick<Greeting, 'knownEpoch' | 'after'> {
 type SourceState = InboxState | 'awaitingRepair' | 'greeted';
 
 /**
- * How a direct message fits what has arrived.
- *
- * - `next`: it continues or repeats that, or the emitter has nothing earlier.
- * - `afterGap`: an earlier message is missing. The emitter is asked to retransmit.
- * - `oldEpoch`: events for this node's new patterns may be missing. The emitter starts over once it has the profile.
- */
-type Continuity = 'next' | 'afterGap' | 'oldEpoch';
-
-/**
  * One lane of one emitter, as a listener sees it. Decides what enters the inbox, and when to give up what does not
  * come. See "The states of a source" in docs/internals/architecture.md.
  */
@@ -126,7 +117,7 @@ export class Source {
   /** @param epoch of this node's present interest in the lane. */
   receiveEvents(message: EventsMessage, epoch: number, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { inbox, reports } = this;
-    const { flags, last, count } = message;
+    const { flags, previous, last, count } = message;
     const isPoll = count === 0;
     this.lateWatch?.recordMessage();
     if (flags & Flag.late) return this.receiveWarning(message);
@@ -134,21 +125,20 @@ export class Source {
     if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
     reports.isByNotice = isByNotice;
     if (flags & Flag.behind) this.host.parts.leftBehind.leftBehind(inbox.id);
-    switch (this.continuityOf(message, epoch)) {
-      case 'next':
-        inbox.isOpen = (flags & Flag.more) !== 0;
-        if (last > inbox.received || isPoll) inbox.addBatch(message, arrival, now);
-        if (isPoll) reports.watchHandlers();
-        if (flags & Flag.report) reports.answer();
-        break;
-      case 'afterGap':
-        this.awaitRetransmission(message);
-        reports.requestRetransmission(isPoll);
-        break;
-      case 'oldEpoch':
-        this.awaitRetransmission(message);
-        if (this.sentEpoch < epoch) this.host.parts.directory.sendOwnProfile(inbox.id);
-        this.sentEpoch = epoch;
+    if (message.epoch < epoch) {
+      // Events for this node's new patterns may be missing. The emitter starts over once it has the profile.
+      this.awaitRetransmission(message);
+      if (this.sentEpoch < epoch) this.host.parts.directory.sendOwnProfile(inbox.id);
+      this.sentEpoch = epoch;
+    } else if (previous > inbox.received && !(flags & Flag.first)) {
+      // An earlier message is missing.
+      this.awaitRetransmission(message);
+      reports.requestRetransmission(isPoll);
+    } else {
+      inbox.isOpen = (flags & Flag.more) !== 0;
+      if (last > inbox.received || isPoll) inbox.addBatch(message, arrival, now);
+      if (isPoll) reports.watchHandlers();
+      if (flags & Flag.report) reports.answer();
     }
     this.update();
   }
@@ -263,11 +253,6 @@ export class Source {
       case 'complete':
         return OPEN_TICKS;
     }
-  }
-
-  private continuityOf({ flags, epoch, previous }: EventsMessage, ownEpoch: number): Continuity {
-    if (epoch < ownEpoch) return 'oldEpoch';
-    return previous > this.inbox.received && !(flags & Flag.first) ? 'afterGap' : 'next';
   }
 
   /** Call after each change. Does what has become possible, and asks for ticks while something is outstanding. */
