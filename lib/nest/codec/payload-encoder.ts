@@ -11,8 +11,10 @@ const ERROR_RULES: WriteRules = { isReply: true, payloads: 'lossy' };
 export class PayloadEncoder {
   private readonly messageRules: Record<'emit' | 'send', WriteRules>;
   private readonly replyRules: WriteRules;
+  private readonly convert: typeof toJsonValue;
 
-  constructor(private readonly mode: 'lenient' | 'strict' | 'json') {
+  constructor(mode: 'lenient' | 'strict' | 'json') {
+    this.convert = mode === 'json' ? toJsonValue : (_pattern, data) => data;
     const payloads = mode === 'strict' ? mode : 'lenient';
     this.messageRules = { emit: { isReply: false, payloads, isRouted: true }, send: { isReply: false, payloads } };
     this.replyRules = { isReply: true, payloads };
@@ -26,18 +28,24 @@ export class PayloadEncoder {
     maxBytes: number,
     action: 'emit' | 'send',
   ): Uint8Array {
-    if (this.mode === 'json') data = toJsonValue(pattern, data, maxBytes, action);
-    return writeEvent(pattern, data, metadata, maxBytes, action, this.messageRules[action]);
+    const value = this.convert(pattern, data, maxBytes, action);
+    return writeEvent(pattern, value, metadata, maxBytes, action, this.messageRules[action]);
   }
 
   encodeReply(pattern: string, value: unknown, maxBytes: number): Uint8Array {
-    if (this.mode === 'json') value = toJsonValue(pattern, value, maxBytes, 'send');
-    return writeEvent(VALUE, value, undefined, maxBytes, 'send', this.replyRules);
+    return writeEvent(
+      VALUE,
+      this.convert(pattern, value, maxBytes, 'send'),
+      undefined,
+      maxBytes,
+      'send',
+      this.replyRules,
+    );
   }
 
   encodeError(error: unknown, maxBytes: number): Uint8Array {
     try {
-      if (this.mode === 'json') error = toJsonValue(ERROR, error, maxBytes, 'send');
+      error = this.convert(ERROR, error, maxBytes, 'send');
     } catch (failure) {
       // The caller is better served by the handler's error, with its bigint, than by one about JSON.
       if (!(failure instanceof GwyhEncodeError)) throw failure;

@@ -15,7 +15,6 @@ export class RecurringTexts {
 
   /** The text of these bytes; undefined when they are not ASCII, or too many. */
   find(bytes: Uint8Array, start: number, end: number): string | undefined {
-    if (end - start > MAX_BYTES) return undefined;
     const expected = this.successors[this.slot]!;
     if (!this.holds(expected, bytes, start, end)) return this.lookUp(bytes, start, end);
     this.slot = expected;
@@ -23,6 +22,7 @@ export class RecurringTexts {
   }
 
   private lookUp(bytes: Uint8Array, start: number, end: number): string | undefined {
+    if (end - start > MAX_BYTES) return undefined;
     let hash = end - start;
     for (let i = start; i < end; i++) {
       const byte = bytes[i]!;
