@@ -18,6 +18,8 @@ export class ClientConnection {
   /** Watches from the start, because a route may be the first to use the client's own node. */
   private readonly isServer: (() => boolean) | undefined;
   private current: Attachment | undefined;
+  /** Stays true for the current node. */
+  private wasPastFirstJoin = false;
   private endStatus: (() => void) | undefined;
   private ignoreSigterm: (() => Promise<void>) | undefined;
 
@@ -52,7 +54,8 @@ export class ClientConnection {
 
   /** See `FirstSends.isOver`. Creates no node. */
   get isPastFirstJoin(): boolean {
-    return this.current?.internals.isPastFirstJoin === true;
+    this.wasPastFirstJoin ||= this.current?.internals.isPastFirstJoin === true;
+    return this.wasPastFirstJoin;
   }
 
   attach(): Attachment {
@@ -79,5 +82,6 @@ export class ClientConnection {
   async closeNode(): Promise<void> {
     await Promise.all([this.ignoreSigterm?.(), this.current?.node.close()]);
     this.current = undefined;
+    this.wasPastFirstJoin = false;
   }
 }

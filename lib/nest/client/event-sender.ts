@@ -49,15 +49,12 @@ export class EventSender {
   emit(pattern: unknown, data: unknown, target?: ServiceTarget): Observable<unknown> {
     // Once the node has joined, its events no longer depend on their subscribers.
     const caller = this.connection.isPastFirstJoin ? undefined : new Caller();
-    let sending: Promise<void>;
     try {
-      sending = this.dispatch(pattern, data, target, caller);
+      const sending = this.dispatch(pattern, data, target, caller);
+      return sending === ACCEPTED ? this.accept(ACCEPTED_EMIT) : this.follow(pattern, sending, caller);
     } catch (error) {
-      sending = Promise.reject(error);
+      return this.follow(pattern, Promise.reject(error), caller);
     }
-    if (sending !== ACCEPTED && sending !== this.shared?.sending) return this.follow(pattern, sending, caller);
-    this.counters.emitsAccepted++;
-    return sending === ACCEPTED ? ACCEPTED_EMIT : this.shared!.result;
   }
 
   /** Encodes and sends synchronously where possible, and returns {@link ACCEPTED} in that case. */
@@ -95,8 +92,14 @@ export class EventSender {
     return sending;
   }
 
+  private accept(result: Observable<unknown>): Observable<unknown> {
+    this.counters.emitsAccepted++;
+    return result;
+  }
+
   /** Reports the outcome of an emit that was not accepted synchronously. */
   private follow(pattern: unknown, sending: Promise<void>, caller: Caller | undefined): Observable<unknown> {
+    if (sending === this.shared?.sending) return this.accept(this.shared.result);
     const outcome = new AsyncSubject<void>();
     if (caller !== undefined) caller.outcome = outcome;
     sending.then(
