@@ -65,7 +65,7 @@ export class EventSender {
     const options = (target ?? zones ?? caller) && { zones, target, isObserved: caller?.isObserved };
     if (encoder.serializer !== undefined) return this.serialize(message, options);
     const route = encoder.routeOf(message.pattern, 'emit');
-    return this.transmit(route, route, encoder.encode(route, message, message.key, 'emit'), options);
+    return this.transmit(route, route, encoder.encode(route, message, 'emit'), options);
   }
 
   /** An interceptor replaces it, which keeps `emit()` free of a check. */
@@ -81,9 +81,10 @@ export class EventSender {
     // As for requests, a serializer does not affect routing to queue groups.
     const route = String(encoder.normalizePattern(message.pattern));
     const serialized = encoder.serialize(message);
-    const transmit = (packet: Packet): Promise<void> => {
-      const encodedRoute = encoder.routeOf(packet.pattern, 'emit');
-      return this.transmit(route, encodedRoute, encoder.encode(encodedRoute, packet, message.key, 'emit'), options);
+    const transmit = ({ pattern, data, metadata }: Packet): Promise<void> => {
+      const encodedRoute = encoder.routeOf(pattern, 'emit');
+      const payload = encoder.encode(encodedRoute, { data, metadata, key: message.key }, 'emit');
+      return this.transmit(route, encodedRoute, payload, options);
     };
     if (!isPromise(serialized)) return transmit(serialized);
     const serializing = Promise.resolve(serialized);

@@ -1,11 +1,10 @@
 import type { ProducerSerializer, ReadPacket } from '@nestjs/microservices';
 import { isPromise, isSequence } from '../../shared/index.js';
 import type { EventMetadata } from '../codec/event-codec.js';
-import type { PayloadEncoder } from '../codec/payload-encoder.js';
+import type { Content, PayloadEncoder } from '../codec/payload-encoder.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import type { ClientConnection } from './client-connection.js';
 import { parseOrderingKey } from '../../runtime/internal.js';
-import { withOrderingKey } from '../codec/ordering-key-header.js';
 import { GwyhRecord } from './gwyh.record.js';
 import type { EncodedRequest, GwyhSendOptions } from './request-calls.js';
 import { isErrorReply, NAMESPACE } from '../codec/request-codec.js';
@@ -30,9 +29,8 @@ export class MessageEncoder {
   ) {}
 
   /** The bytes are valid until the next call. */
-  encode(route: string, { data, metadata }: Packet, key: string | undefined, action: 'emit' | 'send'): Uint8Array {
-    const { maxMessageBytes } = this.connection.node;
-    return this.payloads.encodeMessage(route, data, withOrderingKey(metadata, key), maxMessageBytes, action);
+  encode(route: string, content: Content, action: 'emit' | 'send'): Uint8Array {
+    return this.payloads.encodeMessage(route, content, this.connection.node.maxMessageBytes, action);
   }
 
   serialize({ pattern, data, metadata }: Packet): Packet | Promise<Packet> {
@@ -61,7 +59,7 @@ export class MessageEncoder {
       overheadBytes: CALL_OVERHEAD_BYTES,
     };
     if (this.connection.isConnected && this.serializer === undefined)
-      return { node, name, options, payload: this.encode(name, message, message.key, 'send') };
+      return { node, name, options, payload: this.encode(name, message, 'send') };
     return this.serializeAndConnect(message).then(payload => ({ node, name, options, payload }));
   }
 
@@ -69,8 +67,8 @@ export class MessageEncoder {
     this.connection.preparing.begin();
     try {
       const serialized = this.serialize(message);
-      const packet = isPromise(serialized) ? await serialized : serialized;
-      const payload = this.encode(this.routeOf(packet.pattern, 'send'), packet, message.key, 'send').slice();
+      const { pattern, data, metadata } = isPromise(serialized) ? await serialized : serialized;
+      const payload = this.encode(this.routeOf(pattern, 'send'), { data, metadata, key: message.key }, 'send').slice();
       if (!this.connection.isConnected) await this.connection.connect();
       return payload;
     } finally {

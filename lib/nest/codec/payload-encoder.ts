@@ -1,11 +1,14 @@
-import { writeEvent, type EventMetadata } from './event-codec.js';
+import { type GossipEvent, writeEvent } from './event-codec.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import { toJsonValue } from './json-value.js';
+import { withOrderingKey } from './ordering-key-header.js';
 import { ERROR, VALUE } from './request-codec.js';
 import type { WriteRules } from './event-writer.js';
 
 /** An error reply is never refused for a part that JSON would leave out. */
 const ERROR_RULES: WriteRules = { isReply: true, payloads: 'lossy' };
+
+export type Content = Pick<GossipEvent, 'data' | 'metadata'> & { readonly key?: string | undefined };
 
 /** Applies the `payloads` option. Its methods return a shared buffer and throw like `writeEvent()`. */
 export class PayloadEncoder {
@@ -21,26 +24,15 @@ export class PayloadEncoder {
   }
 
   /** An event or a request. */
-  encodeMessage(
-    pattern: string,
-    data: unknown,
-    metadata: EventMetadata | undefined,
-    maxBytes: number,
-    action: 'emit' | 'send',
-  ): Uint8Array {
-    const value = this.convert(pattern, data, maxBytes, action);
-    return writeEvent(pattern, value, metadata, maxBytes, action, this.messageRules[action]);
+  encodeMessage(pattern: string, content: Content, maxBytes: number, action: 'emit' | 'send'): Uint8Array {
+    const metadata = withOrderingKey(content.metadata, content.key);
+    const data = this.convert(pattern, content.data, maxBytes, action);
+    return writeEvent(pattern, data, metadata, maxBytes, action, this.messageRules[action]);
   }
 
   encodeReply(pattern: string, value: unknown, maxBytes: number): Uint8Array {
-    return writeEvent(
-      VALUE,
-      this.convert(pattern, value, maxBytes, 'send'),
-      undefined,
-      maxBytes,
-      'send',
-      this.replyRules,
-    );
+    const data = this.convert(pattern, value, maxBytes, 'send');
+    return writeEvent(VALUE, data, undefined, maxBytes, 'send', this.replyRules);
   }
 
   encodeError(error: unknown, maxBytes: number): Uint8Array {

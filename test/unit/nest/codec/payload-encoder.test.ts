@@ -9,8 +9,7 @@ const MAX_BYTES = 100_000;
 
 function setUp(mode = 'lenient') {
   const encoder = new PayloadEncoder(mode);
-  const emit = (data, pattern = 'p') =>
-    decodeEvent(encoder.encodeMessage(pattern, data, undefined, MAX_BYTES, 'emit')).data;
+  const emit = (data, pattern = 'p') => decodeEvent(encoder.encodeMessage(pattern, { data }, MAX_BYTES, 'emit')).data;
   return { encoder, emit };
 }
 
@@ -151,7 +150,7 @@ describe('an Error in a reply', () => {
 
 it('marks an event as routed unless only the mark exceeds the size limit', () => {
   const { encoder } = setUp();
-  const encode = maxBytes => encoder.encodeMessage('p', 'text', undefined, maxBytes, 'emit').slice();
+  const encode = maxBytes => encoder.encodeMessage('p', { data: 'text' }, maxBytes, 'emit').slice();
   const payloads = [10, 9, 8].map(encode);
   expect(payloads.map(payload => [payload.length, isRouted(payload, 0)])).toEqual([
     [10, true],
@@ -163,7 +162,7 @@ it('marks an event as routed unless only the mark exceeds the size limit', () =>
 });
 
 const bytesPerElement = data => {
-  const payload = setUp('json').encoder.encodeMessage('p', data, undefined, MAX_BYTES, 'send');
+  const payload = setUp('json').encoder.encodeMessage('p', { data }, MAX_BYTES, 'send');
   decodeEvent(payload);
   return Math.round(decodedBytes(payload) / data.length);
 };
