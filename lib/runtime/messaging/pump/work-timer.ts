@@ -1,3 +1,5 @@
+import { MIN_STALL_MS } from '../../../engine/index.js';
+
 /**
  * Min fraction of the elapsed time that counts as work. A handler that blocks in synchronous I/O uses no CPU, but still
  * delays heartbeats. A higher value mistakes a wait for the CPU for work.
@@ -29,7 +31,8 @@ export class WorkTimer {
 
   workMs(now: number): number {
     const elapsedMs = now - this.startedAt;
-    if (this.cpuAtStart === undefined) return elapsedMs;
+    // Nobody acts on a period that is too short for a stall, so it is not worth a system call.
+    if (this.cpuAtStart === undefined || elapsedMs < MIN_STALL_MS) return elapsedMs;
     const cpuMs = this.cpuTime()! - this.cpuAtStart;
     return Math.min(elapsedMs, Math.max(cpuMs, MIN_WORK_RATIO * elapsedMs));
   }

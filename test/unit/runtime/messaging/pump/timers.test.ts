@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { MIN_STALL_MS } from '../../../../../lib/engine/index.js';
 import { READS_PER_TURN, STALL_MEMORY_MS } from '../../../../../lib/runtime/messaging/pump/input-wait.js';
+import { WorkTimer } from '../../../../../lib/runtime/messaging/pump/work-timer.js';
 import { PumpLab } from './lab.js';
 
 let lab;
@@ -160,4 +162,11 @@ describe('after a stall', () => {
     readAt(200);
     expect(lab.waits.at(-1)).toBe(workMs);
   });
+});
+
+it('a period that is too short for a stall reads the CPU clock only at its start', () => {
+  let readings = 0;
+  const timer = new WorkTimer(() => readings++);
+  timer.start(0, true);
+  expect([timer.workMs(MIN_STALL_MS / 2), readings]).toEqual([MIN_STALL_MS / 2, 1]);
 });
