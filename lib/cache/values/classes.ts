@@ -15,7 +15,7 @@ const MINIFIED_MEMBER = /^class\b[^]*?[^\w$.][\w$]{1,2}\(this,([\w$]{1,2})[,)][^
 const READS_WEAK_MAP = /return [\w$.]+\.get\(this\)\s*[;}\n]|\.get\(this\)(?!;?\s*(?:if\b|\?\?|\|\|))/;
 
 /** The entry may also be read through a helper, or with a default. The class then fills it, and passes `this` once more. */
-const FILLS_WEAK_MAP = /(?<![\w$.])(?!Reflect\b|lodash\b|_\.)[\w$]+\.(?:set\(this,|add\(this\))/;
+const FILLS_WEAK_MAP = /(?<![\w$.])(?!Reflect\b|lodash\b|_\.)[\w$]+(?=\.(?:set\(this,|add\(this\)))/g;
 const PASSES_THIS_TWICE = /\(this[,)][^]*\(this[,)]/;
 const MEMO = /\.get\(this\);?\s*if\b|\.has\(this\)/;
 
@@ -23,8 +23,18 @@ const constants = new WeakMap<object, Set<unknown>>();
 
 /** Whether the source of a class shows that its instances have state beyond their properties, which a copy would lack. */
 export function hasPrivateState(source: string): boolean {
-  const isFilled = FILLS_WEAK_MAP.test(source) && PASSES_THIS_TWICE.test(source) && !MEMO.test(source);
+  const tables = source
+    .matchAll(FILLS_WEAK_MAP)
+    .filter(({ 0: name, index }) => !declares(source.slice(0, index), name));
+  const isFilled = !tables.next().done && PASSES_THIS_TWICE.test(source) && !MEMO.test(source);
   return isFilled || [PRIVATE_MEMBER, MINIFIED_MEMBER, READS_WEAK_MAP].some(pattern => pattern.test(source));
+}
+
+/** Whether it has a variable or parameter of that name, like a set of visited nodes. A minifier reuses short names. */
+function declares(source: string, name: string): boolean {
+  const word = `${RegExp.escape(name)}(?![\\w$.])`;
+  const parameter = `(?<!\\b(?:if|while)\\s*)\\((?:[\\w$]+,\\s*)*${word}(?:\\s*=[^;{]*|[\\w$,\\s]*)\\)\\s*\\{`;
+  return name.length > 2 && new RegExp(`\\b(?:const|let|var) ${word}|${parameter}`).test(source);
 }
 
 /**

@@ -261,6 +261,7 @@ it.each([
     t.add(this),this.net=5}get gross(){return this.net+Number(t.has(this))}}`,
   ],
   ['a WeakMap behind a function', withState('secretsOf(this).tax')],
+  ['a WeakMap whose name is used again', withState('(function (secrets) { return secrets.tax; })(secretsOf(this))')],
   ['a WeakMap with a default', withState('(secrets.get(this) ?? { tax: 0 }).tax')],
 ])('an entity with %s works on each read', async (_name, source) => {
   const { a, warnings } = await startPair();
@@ -289,6 +290,17 @@ it('an entity that only memoizes in a WeakMap, or adds itself to its parent, is 
   const { a } = await startPair();
   await a.wrap('k', () => [new Book(), new Page()]);
   expect((await a.wrap('k', () => []))[0].label).toBe('book 1');
+});
+
+it.each([
+  'walk(seen) { seen.add(this); }',
+  'walk(depth, seen = new Set()) { seen.add(this); }',
+  'index(byNode, depth) { byNode.set(this, depth); }',
+  'ancestors() { const seen = new Set(); seen.add(this); }',
+])('an entity with the method %s is cached', async method => {
+  const { a } = await startPair();
+  await a.wrap('k', () => compiled(`class Order { net = 5; ${method} toText() { return JSON.stringify(this); } }`));
+  expect(await a.wrap('k', () => null)).toMatchObject({ net: 5 });
 });
 
 class Money {
