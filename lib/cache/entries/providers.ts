@@ -50,7 +50,7 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
 
 /** Names the providers and controllers of one application that have cached methods. */
 export class Providers {
-  /** The prototypes and origins whose instances are no providers, so that each call does not list the providers again. */
+  /** The objects that are no providers, so that each call does not list the providers again. */
   private readonly unlisted = new WeakSet<object>();
 
   constructor(private readonly node: GwyhNode) {
@@ -59,9 +59,11 @@ export class Providers {
 
   /** For an object without a name. It may belong to a lazy module, or stand for a request-scoped consumer. */
   findName(origin: Provider): ProviderName | undefined {
-    const kind = origin[PROVIDER_ORIGIN] === origin ? origin : Object.getPrototypeOf(origin);
-    if (!this.unlisted.has(kind)) this.nameAll();
-    if (origin[NAME] === undefined) this.unlisted.add(kind);
+    if (this.unlisted.has(origin)) return undefined;
+    const isConsumer = origin[PROVIDER_ORIGIN] === origin;
+    // Naming takes much longer than listing, and `ModuleRef.create()` may bring a new object for each job.
+    if (isConsumer || cacheInternalsOf(this.node).listProviders?.().includes(origin)) this.nameAll();
+    if (origin[NAME] === undefined) this.unlisted.add(origin);
     return origin[NAME];
   }
 

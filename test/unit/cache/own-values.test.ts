@@ -175,6 +175,13 @@ describe('methods with one key', () => {
     expect(loads()).toBe(distribute ? 7 : 8);
   });
 
+  it('keep two lazy modules apart after a call on an instance that is no provider', async () => {
+    const jobs = { provide: 'jobs', inject: [ModuleRef], useFactory: ref => ({ create: type => ref.create(type) }) };
+    const { app } = await start({ providers: [jobs, { provide: 'TABLE', useValue: 'songs' }] });
+    expect(await (await app.get('jobs').create(Table)).find(7)).toBe('songs');
+    for (const name of ['books', 'films']) expect(await (await loadLazily(app, name)).find(7)).toBe(name);
+  });
+
   it('stay on their instance if their module is lazy, since another replica may have loaded a namesake', async () => {
     const { apps, cluster, warnings } = await start({}, { size: 2, distribute: true });
     await (await loadLazily(apps[0], 'books', mixin('books'))).find(7);
