@@ -96,6 +96,21 @@ it('the readers of a load that hangs get the value of its first repeat', async (
   expect([answered, a.stats().loads]).toEqual([199, 11]);
 });
 
+it.each([
+  ['is undefined', () => undefined, () => {}],
+  ['follows an invalidation', () => 'value', cache => cache.invalidate('k')],
+])(
+  'the readers of a load that hangs all stop waiting, even if its first repeat %s',
+  async (_name, result, meanwhile) => {
+    const { a } = await startPair();
+    const hangs = () =>
+      after(1_000)
+        .then(() => meanwhile(a))
+        .then(() => after(1e9));
+    expect(await readTogether(a, i => (i === 0 ? hangs() : after(100).then(result)), 63_000)).toBe(199);
+  },
+);
+
 it('the last of 200 readers runs its own loader in the end, since it may hold the only connection', async () => {
   const { a } = await startPair();
   expect(await readTogether(a, i => after(i === 199 ? 100 : 1e9), 137_000)).toBe(1);
