@@ -50,6 +50,12 @@ export function followTypeOrm(source: Fields, manager: Fields, begin: Begin): vo
   for (const name of ['save', 'remove', 'softRemove', 'recover']) intercept(manager, name, runOrmCall);
 }
 
+export function followSequelize(sequelize: Fields): void {
+  if (isFunction(sequelize.beforeQuery)) sequelize.beforeQuery(({ transaction }: Fields) => noteUseOf(transaction));
+  // The base class of sequelize-typescript keeps the original method, so each model needs the patch.
+  for (const model of Object.values(sequelize.models ?? {})) intercept(model, 'findOrCreate', runOrmCall);
+}
+
 export function followMikroOrm(prototype: Fields, begin: Begin): void {
   intercept(prototype, 'begin', async (proceed, options, manager) => {
     const handle = contextOf(manager);

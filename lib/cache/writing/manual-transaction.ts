@@ -9,12 +9,16 @@ const BORROW_MS = 60_000;
 /** Far more than a pool has connections. Bounds the transactions whose end is never seen. */
 const MAX_OPEN = 1_000;
 
-/** Stands for all code outside handlers, because nothing tells one job from another. */
-const JOBS = { running: undefined };
+/** Stands for all code outside handlers and HTTP requests, because nothing tells one job from another. */
+const JOBS = {};
+
+const userOf = ({ handler, request }: Caller): object => handler ?? request ?? JOBS;
 
 /** The async context of some code. */
 export interface Caller {
   readonly handler?: { readonly running: unknown };
+  /** Stands for an HTTP request, whose middleware and guards run before its handler. */
+  readonly request?: object;
   /** The transactions that the code has begun, inherited or been given. A helper's do not reach its caller. */
   readonly manuals?: readonly ManualTransaction[];
   /** Whether this is a method of an ORM that keeps its transactions to itself. */
@@ -46,16 +50,16 @@ export class ManualTransaction {
     origin: Caller,
     private readonly beginParts: (isStrict: boolean) => Part[],
   ) {
-    this.owner = origin.handler ?? JOBS;
+    this.owner = userOf(origin);
     this.staysInContext = origin.isOrmCall === true;
   }
 
   /** The transactions that a caller of the cache may be in. */
-  static around({ handler = JOBS, manuals = [] }: Caller): ManualTransaction[] {
-    const held = manuals.filter(each => each.isOpen);
+  static around(caller: Caller): ManualTransaction[] {
+    const held = caller.manuals?.filter(each => each.isOpen) ?? [];
     const now = performance.now();
     for (const each of held) each.staysInContext = true;
-    return [...openManuals.values()].filter(each => each.isOpen && each.mayInclude(handler, held, now));
+    return [...openManuals.values()].filter(each => each.isOpen && each.mayInclude(userOf(caller), held, now));
   }
 
   get isOpen(): boolean {
@@ -63,8 +67,8 @@ export class ManualTransaction {
   }
 
   /** Whether the caller is the job or the handler that has begun it. */
-  belongsTo({ handler = JOBS, manuals = [] }: Caller): boolean {
-    return handler === this.owner && (manuals.includes(this) || handler.running !== undefined);
+  belongsTo(caller: Caller): boolean {
+    return userOf(caller) === this.owner && (caller.manuals?.includes(this) || caller.handler?.running !== undefined);
   }
 
   /** Call once the database has begun it, in the context of the code that has asked for that. */
@@ -78,8 +82,9 @@ export class ManualTransaction {
   }
 
   /** The caller queries on it, or passes it to a decorated method. */
-  noteUse({ handler = JOBS, manuals = [] }: Caller): void {
-    if (handler !== this.owner || !manuals.includes(this)) this.borrowers.set(handler, performance.now() + BORROW_MS);
+  noteUse(caller: Caller): void {
+    const user = userOf(caller);
+    if (user !== this.owner || !caller.manuals?.includes(this)) this.borrowers.set(user, performance.now() + BORROW_MS);
   }
 
   noteFailure(): void {

@@ -1,4 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { Injectable } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -207,6 +209,35 @@ it('other jobs are left alone once the job that has begun a transaction uses the
   expect([await app.readOutside(1), await app.readOutside(2)]).toEqual([1, 1]);
 });
 
+/** Returns a function that runs a middleware in an HTTP request. */
+async function serve() {
+  let work;
+  const server = createServer(async (_request, response) => response.end(JSON.stringify(await work())));
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return async middleware => {
+    work = middleware;
+    return (await fetch(`http://127.0.0.1:${server.address().port}`)).json();
+  };
+}
+
+describe('the middleware and guards of an HTTP request', () => {
+  it.each(['begin', 'beginInHelper'])("are no part of a job's transaction from %s()", async how => {
+    const [app, request] = [await start(), await serve()];
+    const runner = await app[how]('SERIALIZABLE');
+    await runner.manager.query('SELECT');
+    expect([await request(() => app.read(1)), await request(() => app.read(2))]).toEqual([1, 1]);
+  });
+
+  it("are part of their own helper's transaction, unlike the next request and the jobs", async () => {
+    const [app, request] = [await start(), await serve()];
+    await (await app.begin()).end();
+    await app.read('cached');
+    expect(await request(() => app.beginInHelper('SERIALIZABLE').then(() => app.read('loaded')))).toBe('loaded');
+    expect([await request(() => app.read('next')), await app.read('job')]).toEqual(['cached', 'cached']);
+  });
+});
+
 it('a transaction that is never ended stops costing other jobs loads', async () => {
   const app = await start();
   await app.beginInHelper('SERIALIZABLE');
@@ -254,6 +285,29 @@ it('a loader that has a transaction of its own is cached', async () => {
 it("the transaction of save() includes TypeORM's subscribers, and no other job", async () => {
   const app = await start();
   await app.source.manager.save(async () => {
+    expect([await app.readOutside('old'), await app.readOutside('again')]).toEqual(['old', 'old']);
+    await app.cache.invalidate('row');
+    await app.readOutside('old');
+  });
+  expect(await app.read('new')).toBe('new');
+});
+
+it("the transaction of Sequelize's findOrCreate() includes its hooks, and no other job", async () => {
+  const Book = {
+    async findOrCreate(hook) {
+      const transaction = await sequelize.transaction();
+      await hook();
+      await transaction.commit();
+    },
+  };
+  const sequelize = {
+    models: { Book },
+    transaction: async () => ({ commit() {} }),
+    getQueryInterface() {},
+    define() {},
+  };
+  const app = await start({ transactions: [sequelize] });
+  await Book.findOrCreate(async () => {
     expect([await app.readOutside('old'), await app.readOutside('again')]).toEqual(['old', 'old']);
     await app.cache.invalidate('row');
     await app.readOutside('old');
