@@ -16,7 +16,7 @@ export interface Miss {
   readonly id: string;
   readonly reader: Reader;
   since: Moment;
-  /** The version clock and the table's floor at that time. */
+  /** The version clock at that time, and the key's stamp. The table may forget that before the `set()`. */
   turn: number;
   floor: number;
   /** The flow's miss before it. */
@@ -57,7 +57,7 @@ export class Misses {
 
   constructor(
     private readonly clock: { now(): number },
-    private readonly table: Pick<RowTable, 'clock' | 'floor'>,
+    private readonly table: Pick<RowTable, 'clock' | 'floor' | 'peek'>,
     private readonly maxLoadMs: number,
   ) {}
 
@@ -74,7 +74,7 @@ export class Misses {
       owner: this,
       id,
       reader,
-      ...this.now(),
+      ...this.now(id),
       previous,
       depth: (previous?.depth ?? 0) + 1,
       depths: isInHandler ? undefined : (previous?.depths ?? new Map()),
@@ -92,7 +92,7 @@ export class Misses {
 
   /** Call when a read that has waited turns out to miss. It has seen the changes until then. */
   confirm(miss: Miss): void {
-    Object.assign(miss, this.now());
+    Object.assign(miss, this.now(miss.id));
   }
 
   /** Closes the miss that a `set()` fills. Undefined if that is a plain write. */
@@ -119,8 +119,9 @@ export class Misses {
     closeUnlessLoading([...openMissesOfFlow(id), ...selectCallersOwn(strays)]);
   }
 
-  private now(): Pick<Miss, 'since' | 'turn' | 'floor'> {
-    return { since: momentOf(this.clock), turn: this.table.clock.tick(), floor: this.table.floor };
+  private now(id: string): Pick<Miss, 'since' | 'turn' | 'floor'> {
+    const floor = Math.max(this.table.floor, this.table.peek(id)?.stamp ?? 0);
+    return { since: momentOf(this.clock), turn: this.table.clock.tick(), floor };
   }
 
   private straysOf(id: string): Miss[] {

@@ -128,3 +128,25 @@ it('a new replica does not replay the old deletions of another service', async (
   await cluster.network.run(5_000);
   expect(await readAll([a, next], 'k')).toEqual([1, 1]);
 });
+
+it('a set() reaches all replicas if its own forgets the expired value between the miss and the set()', async () => {
+  const cluster = createStoreCluster();
+  const replicas = await cluster.startReplicas(2);
+  const entries = entriesOf(100, 'first').map(entry => ({ ...entry, ttl: 60_000 }));
+  const wait = (ms: number) => new Promise(resolve => cluster.network.schedule(cluster.network.now() + ms, resolve));
+  // Each replica releases expired values in its own rhythm.
+  cluster.network.conditions = () => ({ latencyMs: 200 });
+  await replicas[0].call(cache => cache.mset(entries));
+  cluster.network.conditions = () => ({ latencyMs: 0.5 });
+  await cluster.network.run(60_000);
+  const renewals = entries.map(({ key }, i) =>
+    replicas[0].begin(async cache => {
+      await cache.get(key);
+      await wait(i * 50);
+      await cache.set(key, 'second');
+    }),
+  );
+  await cluster.network.until(Promise.all(renewals));
+  await cluster.network.run(5_000);
+  expect([await countHeld(replicas[0], entries), await countHeld(replicas[1], entries)]).toEqual([100, 100]);
+});
