@@ -10,7 +10,7 @@ const CACHE_MANAGER_FILE = /node_modules[/\\]cache-manager[/\\]/;
 /** A framework's functions await all jobs alike. */
 const LIBRARY_FILE = /^node:|node_modules/;
 
-/** The classes whose `intercept()` is that of `CacheInterceptor`. */
+/** The classes in which only the `intercept()` of `CacheInterceptor` reads the cache. */
 const interceptorNames = new Set(['CacheInterceptor']);
 
 /** Who has missed a key. A `set()` by the first two stores a value that they can load again. */
@@ -31,10 +31,16 @@ export function captureCallers(reach: keyof typeof FRAMES): NodeJS.CallSite[] {
 
 /** In a bundle, no file shows where a method comes from, and a class may have any name. */
 export function learnInterceptors(interceptors: readonly { intercept: unknown }[]): void {
-  for (const [name, namesakes] of Map.groupBy(interceptors, each => each.constructor.name)) {
-    if (namesakes.every(({ intercept }) => String(intercept).includes('setHeadersWhenHttp')))
-      interceptorNames.add(name);
-  }
+  for (const [name, namesakes] of Map.groupBy(interceptors, each => each.constructor.name))
+    if (namesakes.every(readsOnlyPages)) interceptorNames.add(name);
+}
+
+/** An override that calls a `get()` itself may keep state. */
+function readsOnlyPages(interceptor: { intercept?: unknown } | null): boolean {
+  if (interceptor?.intercept === undefined) return false;
+  const source = String(interceptor.intercept);
+  if (source.includes('setHeadersWhenHttp')) return true;
+  return !/(?<!reflector\.)\bget\b/.test(source) && readsOnlyPages(Object.getPrototypeOf(interceptor));
 }
 
 /** @param isRaw whether the store itself was asked for a value with its expiry, as only `wrap()` and `ttl()` do. */

@@ -155,11 +155,33 @@ async function listen(storeOptions = {}, interceptor = CacheInterceptor) {
 }
 
 describe('a minified bundle', () => {
-  it('keeps the pages of a subclass of CacheInterceptor apart from state', async () => {
-    const { cache, get } = await listen({ maxEntries: 3 }, bundledInterceptor());
+  class Ye extends bundledInterceptor() {
+    override intercept(context, next) {
+      return this.reflector.get('uncached', context.getHandler()) ? next.handle() : super.intercept(context, next);
+    }
+  }
+
+  it.each([
+    ['inherits', bundledInterceptor()],
+    ['overrides', Ye],
+  ])('keeps pages apart from state if a subclass of CacheInterceptor %s intercept()', async (_how, interceptor) => {
+    const { cache, get } = await listen({ maxEntries: 3 }, interceptor);
     await cache.set('revoked', true);
     for (let id = 0; id < 5; id++) await get(1, `page/${id}`);
     expect([await cache.get('/page/4'), await cache.get('revoked')]).toEqual([{ id: '4' }, true]);
+  });
+
+  it('keeps a value as state that such a subclass reads and sets itself', async () => {
+    class Ze extends bundledInterceptor() {
+      override async intercept(_context, next) {
+        if (!(await this.cacheManager.get('seen'))) await this.cacheManager.set('seen', true);
+        return next.handle();
+      }
+    }
+    const { cache, get } = await listen({ maxEntries: 3 }, Ze);
+    await get(1, 'page/1');
+    for (let i = 0; i < 5; i++) await cache.wrap(`${i}`, () => i);
+    expect(await cache.get('seen')).toBe(true);
   });
 
   it('keeps a value as state that is set after ttl()', async () => {
