@@ -1,4 +1,4 @@
-import { Flow } from '../../../../lib/engine/congestion/flow.js';
+import { PacedFlow } from '../../../../lib/engine/congestion/paced-flow.js';
 import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { WIRE_HEADER_BYTES } from '../../../programs/simulator/load/access-links.js';
@@ -30,7 +30,7 @@ export interface OurSenderOptions {
 
 /** A flow of ours with always more to send, and the receiver that reports. */
 export class OurSender {
-  readonly flow: Flow;
+  readonly flow: PacedFlow;
   /** Payload that arrived, bytes. */
   delivered = 0;
   private session = 1;
@@ -45,7 +45,7 @@ export class OurSender {
   ) {
     const heartbeats = new RoundTrip();
     heartbeats.sample(2 * options.latencyMs, 0);
-    this.flow = new Flow(true, heartbeats);
+    this.flow = new PacedFlow(heartbeats);
     clock.at(options.startAt, () => this.pump());
   }
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Flow } from '../../../../lib/engine/congestion/flow.js';
+import { PacedFlow } from '../../../../lib/engine/congestion/paced-flow.js';
 import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 
 const SESSION = 7;
@@ -12,7 +12,7 @@ it.each([
 ])('a backlog must last unless the path has a queue: %o', ({ queuedMs, queueMs, reorders, isBacklogged }) => {
   const heartbeats = new RoundTrip();
   heartbeats.sample(30, 0);
-  const flow = new Flow(true, heartbeats);
+  const flow = new PacedFlow(heartbeats);
   const onRound = vi.spyOn(flow.control, 'onRound');
   for (let counter = 0, now = 0; now < queuedMs; counter++) {
     const waitMs = counter < 3 ? 0 : queueMs;

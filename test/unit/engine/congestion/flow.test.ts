@@ -1,18 +1,19 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { costOf, Flow, INITIAL_WINDOW_BYTES, MIN_BURST_BYTES } from '../../../../lib/engine/congestion/flow.js';
+import { costOf, Flow, INITIAL_WINDOW_BYTES } from '../../../../lib/engine/congestion/flow.js';
+import { MIN_BURST_BYTES, PacedFlow } from '../../../../lib/engine/congestion/paced-flow.js';
 import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 
 const SESSION = 7;
 const WINDOW = 1_000_000;
 
 let heartbeats: RoundTrip;
-let flow: Flow;
+let flow: PacedFlow;
 let counter: number;
 
 beforeEach(() => {
   heartbeats = new RoundTrip();
   heartbeats.sample(40, 0);
-  flow = new Flow(true, heartbeats);
+  flow = new PacedFlow(heartbeats);
   counter = 0;
 });
 
@@ -75,7 +76,7 @@ describe('data', () => {
     for (let now = 41; now < 60; now++) sendAll(now);
     // The bandwidth-delay product is added to the window.
     expect(flow.inFlight).toBeGreaterThanOrEqual(40_000);
-    const local = new Flow(false, heartbeats);
+    const local = new Flow(heartbeats);
     let sent = 0;
     while (local.readyAt(0) <= 0) local.sent(SESSION, sent++, 1_200, true, 0);
     expect(local.inFlight).toBeLessThanOrEqual(INITIAL_WINDOW_BYTES + costOf(1_200, 1));
@@ -176,7 +177,7 @@ it.each([
 
 /** How many small ones go to the same host before a report is asked for. */
 function datagramsUntilAsked(isLast: boolean): number {
-  const local = new Flow(false, heartbeats);
+  const local = new Flow(heartbeats);
   let sent = 0;
   while (!local.shouldRequestReport(1, isLast)) local.sent(SESSION, sent++, 100, true, 1);
   return sent;
@@ -184,7 +185,7 @@ function datagramsUntilAsked(isLast: boolean): number {
 
 describe('data to the same host', () => {
   it('goes one datagram at a time to a peer that is behind', () => {
-    const local = new Flow(false, heartbeats);
+    const local = new Flow(heartbeats);
     let sent = 0;
     const send = () => {
       const before = sent;
@@ -234,7 +235,7 @@ describe('a report', () => {
   it('is asked for at once on a slow link, where the next data would take longer than a round', () => {
     const slow = new RoundTrip();
     slow.sample(1_000, 0);
-    flow = new Flow(true, slow);
+    flow = new PacedFlow(slow);
     sendAll(0);
     expect(sendAll(1)).toBe(1);
     expect(flow.readyAt(1)).toBeGreaterThan(50);
@@ -251,7 +252,7 @@ describe('a report', () => {
 
   it('is not asked for because of small events that came with pauses between them', () => {
     for (const isPaced of [true, false]) {
-      const quiet = new Flow(isPaced, heartbeats);
+      const quiet = new (isPaced ? PacedFlow : Flow)(heartbeats);
       for (let i = 0; i < 40; i++) {
         const now = i * 1_000;
         expect(quiet.readyAt(now)).toBeLessThanOrEqual(now);

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { BurstWindow } from '../../../../lib/engine/congestion/burst-window.js';
 import { costOf, Flow } from '../../../../lib/engine/congestion/flow.js';
+import { PacedFlow } from '../../../../lib/engine/congestion/paced-flow.js';
 import { OneWayDelay } from '../../../../lib/engine/congestion/one-way-delay.js';
 import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 import { RunLimit } from '../../../../lib/engine/congestion/run-limit.js';
@@ -13,7 +14,7 @@ let heartbeats, flow, counter, roundTripMs;
 function start({ ms = 40, isPaced = true, minRetryMs = 0 } = {}) {
   heartbeats = new RoundTrip();
   heartbeats.sample((roundTripMs = ms), 0);
-  flow = new Flow(isPaced, heartbeats, () => minRetryMs);
+  flow = new (isPaced ? PacedFlow : Flow)(heartbeats, () => minRetryMs);
   counter = 0;
 }
 
@@ -299,7 +300,7 @@ describe('a flow', () => {
       send(now, 10);
       report(now + 40);
     }
-    expect(flow.control.rate).toBe(0);
+    expect([flow.hasRate, flow.rate]).toEqual([false, Infinity]);
   });
 
   describe('describes a round', () => {

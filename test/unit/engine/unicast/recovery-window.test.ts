@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Flow } from '../../../../lib/engine/congestion/flow.js';
+import { PacedFlow } from '../../../../lib/engine/congestion/paced-flow.js';
 import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 import { needsRecoveryWindow, RecoveryWindow } from '../../../../lib/engine/unicast/recovery-window.js';
 
@@ -49,7 +49,7 @@ it.each([
 ])('a light stream needs a window unless its link has just shown a free path: %s', (_, queuesMs, ageMs, isNeeded) => {
   const heartbeats = new RoundTrip();
   heartbeats.sample(40, 0);
-  const flow = new Flow(true, heartbeats);
+  const flow = new PacedFlow(heartbeats);
   let now = 0;
   for (const [counter, queueMs] of queuesMs.entries()) {
     flow.sent(SESSION, counter, 200, true, now);
