@@ -50,7 +50,7 @@ export const BLACK_HOLE_PAUSE_MS = 60_000;
 const ROUND_SLACK_MS = 25;
 
 /** `control`: nothing else. `repair`: at least one retransmission. */
-type DatagramContent = 'control' | 'data' | 'repair';
+export type DatagramContent = 'control' | 'data' | 'repair';
 
 interface DatagramSizeHost {
   roundTripMs(now: number): number;
@@ -69,10 +69,23 @@ type Context = Pick<EngineContext, 'timers' | 'counters' | 'overload'> & {
  * larger one, and signs of loss start a check of the size in use.
  */
 export class DatagramSize {
-  private isSameHost = false;
+  // Only `setLimits()` writes the sizes, down to `failedBytes`.
+  /** Largest datagram to fill, bytes. */
+  bytes = 0;
+  /** Largest datagram with control or repairs, which must arrive after a raised size stops passing, bytes. */
+  base = 0;
+  /** Largest datagram with nothing but segments of long messages, bytes. */
+  bulkBytes = 0;
+  /** Longest frame that is expected to reach the peer, bytes. */
+  frameBytes = 0;
+  /** Longest frame of new unicast data, bytes. Unlike other frames, it is never forwarded to a narrower path. */
+  unicastFrameBytes = 0;
+  /** Whether the path drops a size that is used without proof. */
+  private isBelowAssumed = false;
   /** The largest size known to pass, and the smallest known to fail, bytes. */
   private passedBytes = MIN_DATAGRAM_BYTES;
   private failedBytes = Infinity;
+  private isSameHost = false;
   private warnedBytes = Infinity;
   /** When a size in use was last checked, and when the next search for a larger one may start. */
   private checkedAt = -Infinity;
@@ -92,31 +105,8 @@ export class DatagramSize {
   constructor(
     private readonly context: Context,
     private readonly host: DatagramSizeHost,
-  ) {}
-
-  /** Largest datagram to fill, bytes. */
-  get bytes(): number {
-    return this.isSameHost ? this.base : Math.max(this.base, this.passedBytes);
-  }
-
-  /** Largest datagram with control or repairs, which must arrive after a raised size stops passing, bytes. */
-  get base(): number {
-    return this.capped(this.isSameHost ? LOOPBACK_DATAGRAM_BYTES : NETWORK_DATAGRAM_BYTES);
-  }
-
-  /** Largest datagram with nothing but segments of long messages, bytes. */
-  get bulkBytes(): number {
-    return this.isSameHost ? this.capped(LOOPBACK_BULK_BYTES) : this.bytes;
-  }
-
-  /** Longest frame that is expected to reach the peer, bytes. */
-  get frameBytes(): number {
-    return this.capped(NETWORK_DATAGRAM_BYTES) - DATA_OVERHEAD;
-  }
-
-  /** Longest frame of new unicast data, bytes. Unlike other frames, it is never forwarded to a narrower path. */
-  get unicastFrameBytes(): number {
-    return this.bytes > this.base ? this.bytes - DATA_OVERHEAD : this.frameBytes;
+  ) {
+    this.setLimits(MIN_DATAGRAM_BYTES, Infinity);
   }
 
   get isChecking(): boolean {
@@ -135,8 +125,7 @@ export class DatagramSize {
   begin(isSameHost: boolean): void {
     this.stop();
     this.isSameHost = isSameHost;
-    this.passedBytes = MIN_DATAGRAM_BYTES;
-    this.failedBytes = Infinity;
+    this.setLimits(MIN_DATAGRAM_BYTES, Infinity);
     this.warnedBytes = Infinity;
     this.checkedAt = -Infinity;
     this.outageAt = -Infinity;
@@ -193,7 +182,7 @@ export class DatagramSize {
       if (now - this.checkedAt < LIMIT_RECHECK_MS) return;
       this.test(this.suspicions >= LIMIT_SUSPICIONS ? this.passedBytes : this.failedBytes, now);
     } else if (now >= this.raiseAt && !this.isSameHost && this.bytes < this.context.options.maxDatagramBytes) {
-      this.failedBytes = Infinity;
+      this.setLimits(this.passedBytes, Infinity);
       this.raise(now);
     }
   }
@@ -209,13 +198,18 @@ export class DatagramSize {
     return this.trial?.answered(token) ?? false;
   }
 
-  /** Whether the path drops a size that is used without proof. */
-  private get isBelowAssumed(): boolean {
-    return this.failedBytes <= (this.isSameHost ? LOOPBACK_BULK_BYTES : NETWORK_DATAGRAM_BYTES);
-  }
-
-  private capped(bytes: number): number {
-    return this.isBelowAssumed ? Math.min(bytes, this.passedBytes) : bytes;
+  /** The sizes in use follow from the limits. Every datagram needs them, so they are worked out only here. */
+  private setLimits(passedBytes: number, failedBytes: number): void {
+    const { isSameHost } = this;
+    this.passedBytes = passedBytes;
+    this.failedBytes = failedBytes;
+    this.isBelowAssumed = failedBytes <= (isSameHost ? LOOPBACK_BULK_BYTES : NETWORK_DATAGRAM_BYTES);
+    const max = this.isBelowAssumed ? passedBytes : Infinity;
+    this.base = Math.min(max, isSameHost ? LOOPBACK_DATAGRAM_BYTES : NETWORK_DATAGRAM_BYTES);
+    this.bytes = isSameHost ? this.base : Math.max(this.base, passedBytes);
+    this.bulkBytes = isSameHost ? Math.min(max, LOOPBACK_BULK_BYTES) : this.bytes;
+    this.frameBytes = Math.min(max, NETWORK_DATAGRAM_BYTES) - DATA_OVERHEAD;
+    this.unicastFrameBytes = this.bytes > this.base ? this.bytes - DATA_OVERHEAD : this.frameBytes;
   }
 
   private test(bytes: number, now: number, isRaise = false): void {
@@ -252,7 +246,7 @@ export class DatagramSize {
 
   private raiseEnded(bytes: number, verdict: SizeTrial['verdict'], now: number): void {
     if (verdict === 'passed') {
-      this.passedBytes = bytes;
+      this.setLimits(bytes, this.failedBytes);
       return this.raise(now);
     }
     this.context.counters.sizeProbesLost++;
@@ -261,20 +255,19 @@ export class DatagramSize {
   }
 
   private passed(bytes: number, now: number): void {
-    this.passedBytes = Math.max(this.passedBytes, bytes);
+    this.setLimits(Math.max(this.passedBytes, bytes), this.failedBytes);
     // The limit in use still holds, but the path may have widened.
     if (this.isBelowAssumed && bytes < this.failedBytes) {
       return this.nextSize === undefined ? this.test(this.failedBytes, now) : this.search(now);
     }
-    this.failedBytes = Infinity;
+    this.setLimits(this.passedBytes, Infinity);
     this.warnedBytes = Infinity;
     this.endCheck(now);
   }
 
   private failed(bytes: number, now: number): void {
     if (!this.isBelowAssumed) this.context.counters.blackHoles++;
-    if (bytes <= this.passedBytes) this.passedBytes = MIN_DATAGRAM_BYTES;
-    this.failedBytes = bytes;
+    this.setLimits(bytes <= this.passedBytes ? MIN_DATAGRAM_BYTES : this.passedBytes, bytes);
     this.raiseAt = now + BLACK_HOLE_PAUSE_MS;
     this.search(now);
   }

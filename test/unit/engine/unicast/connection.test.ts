@@ -307,7 +307,7 @@ describe('a lost frame above the base size', () => {
   it('is one sign that the path has narrowed, in however many pieces it is retransmitted', () => {
     const { member, send, ack, wait } = createConnection();
     const signs = [];
-    pin(member.datagramSize, { bytes: 8_952 });
+    pin(member.datagramSize, { bytes: 8_952, unicastFrameBytes: 8_928 });
     pin(member.datagramSize, { suspect: count => void signs.push(count) });
     send(4_000, { content: 'event' });
     const [later] = send(10).direct;
