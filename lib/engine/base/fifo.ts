@@ -40,6 +40,14 @@ export class Fifo<T> {
     return value;
   }
 
+  /** Takes a value out from any position, in linear time. */
+  remove(value: T): void {
+    for (let i = this.length; i > 0; i--) {
+      const other = this.shift()!;
+      if (other !== value) this.push(other);
+    }
+  }
+
   /** Iterates from oldest to newest. */
   forEach(callback: (value: T) => void): void {
     for (let i = 0; i < this.length; i++) callback(this.ring[(this.head + i) & (this.ring.length - 1)]!);

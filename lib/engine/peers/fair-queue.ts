@@ -17,7 +17,7 @@ const NO_FRAMES: QueuedFrames = new Fifo();
 class OutboxLane {
   readonly frames = new Fifo<Uint8Array>();
   bytes = 0;
-  /** What is left of its turn, bytes. */
+  /** What it may send in its present or next turn, bytes. */
   deficit = 0;
   number = 0;
 }
@@ -41,15 +41,14 @@ export class FairQueue {
 
   /** The frame whose turn it is; undefined when there is none. */
   peek(): Uint8Array | undefined {
-    for (;;) {
-      const lane = this.turns.peek();
-      if (lane === undefined) return undefined;
-      const frame = lane.frames.peek()!;
-      if (frame.length <= lane.deficit) return frame;
-      this.turns.shift();
-      this.turns.push(lane);
-      this.turns.peek()!.deficit += LANE_QUANTUM_BYTES;
+    if (this.frames === 0) return undefined;
+    let lane = this.turns.peek()!;
+    while (lane.frames.peek()!.length > lane.deficit) {
+      lane.deficit += LANE_QUANTUM_BYTES;
+      this.turns.push(this.turns.shift()!);
+      lane = this.turns.peek()!;
     }
+    return lane.frames.peek();
   }
 
   /** Removes the frame that `peek` returned. */
@@ -123,7 +122,7 @@ export class FairQueue {
     const lane = this.spare ?? new OutboxLane();
     this.spare = undefined;
     lane.number = number;
-    lane.deficit = this.turns.length === 0 ? LANE_QUANTUM_BYTES : 0;
+    lane.deficit = LANE_QUANTUM_BYTES;
     this.lanes[number] = lane;
     this.turns.push(lane);
     return lane;
@@ -131,14 +130,9 @@ export class FairQueue {
 
   /** Removes an empty lane from any position in the service order. */
   private close(lane: OutboxLane): void {
-    const wasFirst = this.turns.peek() === lane;
-    for (let i = wasFirst ? 1 : this.turns.length; i > 0; i--) {
-      const other = this.turns.shift()!;
-      if (other !== lane) this.turns.push(other);
-    }
+    if (this.turns.peek() === lane) this.turns.shift();
+    else this.turns.remove(lane);
     this.lanes[lane.number] = undefined;
     this.spare = lane;
-    const next = this.turns.peek();
-    if (wasFirst && next !== undefined) next.deficit += LANE_QUANTUM_BYTES;
   }
 }

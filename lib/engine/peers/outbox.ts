@@ -167,14 +167,10 @@ export class Outbox {
    * @param roomNext capacity of the next datagram. A message that fits there is deferred rather than split.
    */
   shift(room: number, isDataDue: boolean, roomNext = 0): Uint8Array | undefined {
-    const urgent = this.control.peek();
-    if (urgent !== undefined) {
-      if (urgent.length > room) return undefined;
-      this.control.shift();
-      return this.taken(urgent, Priority.control);
-    }
-    const priority = isDataDue && this.hasData ? this.nextClass() : undefined;
-    if (priority === undefined) return undefined;
+    if (this.hasControl)
+      return this.control.peek()!.length > room ? undefined : this.taken(this.control.shift()!, Priority.control);
+    if (!isDataDue || this.isEmpty) return undefined;
+    const priority = this.nextClass();
     const queue = this.queueOf(priority);
     const frame = queue.peek()!;
     if (frame.length > room || (priority === Priority.bulk && isTorn(frame, room, roomNext))) return undefined;
@@ -204,18 +200,16 @@ export class Outbox {
     return this.data[priority - 1]!;
   }
 
-  private nextClass(): Priority | undefined {
+  /** Requires that data waits, and no control frame. */
+  private nextClass(): Priority {
     // Most of the time nothing else waits.
-    if (this.queueOf(Priority.event).frames + this.control.length === this.frames) return Priority.event;
+    if (this.queueOf(Priority.event).frames === this.frames) return Priority.event;
     if (this.unicastCredit >= 0 && this.unicastBytes > 0) return Priority.unicast;
     const repair = this.queueOf(Priority.repair).peek();
     if (repair !== undefined && repair.length <= this.repairCredit) return Priority.repair;
     const bulk = this.queueOf(Priority.bulk).peek();
     if (bulk !== undefined && bulk.length <= this.bulkCredit) return Priority.bulk;
-    for (let priority: number = Priority.event; priority <= Priority.unicast; priority++) {
-      if (this.data[priority - 1]!.frames > 0) return priority as Priority;
-    }
-    return undefined;
+    return (this.data.findIndex(hasFrames) + 1) as Priority;
   }
 
   private taken(frame: Uint8Array, priority: Priority): Uint8Array {
@@ -240,6 +234,8 @@ export class Outbox {
     return busiest;
   }
 }
+
+const hasFrames = (queue: FairQueue): boolean => queue.frames > 0;
 
 /** Whether the frame starts a message that fits the next datagram but not this one. */
 function isTorn(frame: Uint8Array, room: number, roomNext: number): boolean {
