@@ -2,6 +2,7 @@ import { DATA_OVERHEAD, MAX_FRAME_BYTES, NETWORK_DATAGRAM_BYTES } from '../base/
 import type { EngineContext } from '../context/engine-context.js';
 import { REPORT_REQUEST, writePaddedChallenge } from '../wire/link-frames.js';
 import { writePadding } from '../wire/padding-frame.js';
+import type { DatagramContent } from './datagram-size.js';
 import { Priority } from './outbox.js';
 import type { Peer } from './peer.js';
 import type { Probe } from './size-trial.js';
@@ -24,6 +25,9 @@ const EQUAL_DATAGRAMS = 16;
 /** So much padding stays, bytes. It is the room of a report request or an ack, which would otherwise end the run. */
 const KEPT_PADDING_BYTES = 24;
 
+/** A datagram's place in a run. Undefined if it goes alone. */
+export type RunPlace = 'first' | 'next' | undefined;
+
 /** Gathers the frames that wait for a peer into one sealed datagram. */
 export class Packer {
   private slab = new Uint8Array(SLAB_BYTES);
@@ -35,21 +39,16 @@ export class Packer {
 
   /**
    * The next datagram for the peer; undefined when nothing waits or the token bucket holds it back.
-   * @param run its place in a run. It is then padded to the size of the peer's recent datagrams if more data waits.
+   * @param run in a run, it is padded to the size of the peer's recent datagrams if more data waits.
    */
-  pack(peer: Peer, now: number, run?: 'first' | 'next'): Uint8Array | undefined {
+  pack(peer: Peer, now: number, run?: RunPlace): Uint8Array | undefined {
     const { outbox, flow, datagramSize } = peer;
-    const probe = datagramSize.nextProbe();
-    if (probe !== undefined) return this.probe(peer, probe, now);
-    if (outbox.isEmpty) return undefined;
-    const { hasData } = outbox;
-    const readyAt = hasData ? flow.readyAt(now, run === 'next') : now;
-    const isRequesting = hasData && this.requestReportIfDue(peer, now, false);
-    // On a slow link the request goes first and alone, so that its delay measures the queue rather than the data's
-    // size, and a burst cannot crowd it out of a full buffer.
-    const isDataDue = readyAt <= now && !(isRequesting && flow.hasRate && flow.rate < PIGGYBACK_RATE);
-    const datagram = this.gather(peer, maxBytesOf(peer, isRequesting), isDataDue, readyAt, run !== undefined, now);
-    if (hasData && !outbox.hasData) this.requestReportIfDue(peer, now, true);
+    if (datagramSize.hasProbe) return this.probe(peer, datagramSize.nextProbe()!, now);
+    if (!outbox.hasData) return outbox.isEmpty ? undefined : this.gather(peer, false, now, run, now);
+    const dueAt = flow.readyAt(now, run === 'next');
+    const isRequesting = this.requestReportIfDue(peer, now, false);
+    const datagram = this.gather(peer, isRequesting, dueAt, run, now);
+    if (!outbox.hasData) this.requestReportIfDue(peer, now, true);
     return datagram;
   }
 
@@ -58,19 +57,14 @@ export class Packer {
     return flow.shouldRequestReport(now, isLast) && outbox.push(Priority.control, REPORT_REQUEST);
   }
 
-  /** @param readyAt when data may go, if it may not now. */
-  private gather(
-    peer: Peer,
-    maxBytes: number,
-    isDataDue: boolean,
-    readyAt: number,
-    isInRun: boolean,
-    now: number,
-  ): Uint8Array | undefined {
+  /** @param dueAt when data may go. */
+  private gather(peer: Peer, isRequesting: boolean, dueAt: number, run: RunPlace, now: number): Uint8Array | undefined {
     const { outbox, flow, datagramSize } = peer;
+    // On a slow link the request goes first and alone, so that its delay measures the queue rather than the data's
+    // size, and a burst cannot crowd it out of a full buffer.
+    const isDataDue = dueAt <= now && !(isRequesting && flow.hasRate && flow.rate < PIGGYBACK_RATE);
     const longest = Math.max(NETWORK_DATAGRAM_BYTES, flow.longestDatagram);
-    const limit = Math.min(maxBytes, longest);
-    const room = limit - DATA_OVERHEAD;
+    const room = Math.min(maxBytesOf(peer, isRequesting), longest) - DATA_OVERHEAD;
     // The first frame is taken whatever the limit, or it would block those behind it.
     const firstRoom = Math.max(room, MAX_FRAME_BYTES, outbox.nextUnicastBytes);
     this.reserve(DATA_OVERHEAD + Math.min(firstRoom, outbox.bytes));
@@ -79,34 +73,40 @@ export class Packer {
     const roomNext = Math.min(datagramSize.bulkBytes, longest) - DATA_OVERHEAD;
     let length = 0;
     let frames = 0;
-    let isData = false;
-    let hasRepair = false;
-    for (;;) {
-      const frame = length > 0 ? outbox.shift(room - length, isDataDue, roomNext) : outbox.shift(firstRoom, isDataDue);
-      if (frame === undefined) break;
-      if (datagramSize.isKnownToFail(DATA_OVERHEAD + frame.length)) {
-        // Its certain loss would look like congestion, and slow down the frames that do fit.
-        this.context.counters.drop('too_long');
-        datagramSize.wantLarger(now);
-        continue;
-      }
-      if (outbox.lastPriority !== Priority.control) isData = true;
-      if (outbox.lastPriority === Priority.repair) hasRepair = true;
+    let content: DatagramContent = 'control';
+    let frame = this.take(peer, firstRoom, isDataDue, 0, now);
+    while (frame !== undefined) {
+      if (outbox.lastPriority === Priority.repair) content = 'repair';
+      else if (outbox.lastPriority !== Priority.control && content === 'control') content = 'data';
       slab.set(frame, start + length);
       length += frame.length;
       frames++;
       // The next frame may be a retransmission.
       if (frame.length > MAX_FRAME_BYTES) break;
+      frame = this.take(peer, room - length, isDataDue, roomNext, now);
     }
     if (frames === 0) {
-      if (!outbox.isEmpty) this.context.timers.setEarlier(peer.paced, readyAt);
+      if (!outbox.isEmpty) this.context.timers.setEarlier(peer.paced, dueAt);
       return undefined;
     }
+    const isData = content !== 'control';
     const isFull = isData && !outbox.isEmpty;
-    if (isFull && isInRun) length = this.pad(peer, start, length, room);
-    datagramSize.sent(DATA_OVERHEAD + length, hasRepair ? 'repair' : isData ? 'data' : 'control', now);
+    if (isFull && run !== undefined) length = this.pad(peer, start, length, room);
+    datagramSize.sent(DATA_OVERHEAD + length, content, now);
     if (isFull) datagramSize.wantLarger(now);
     return this.finish(peer, length, frames, isData, now);
+  }
+
+  /** Like `Outbox.shift()`, but drops the frames that are known to be too long for the path. */
+  private take(peer: Peer, room: number, isDataDue: boolean, roomNext: number, now: number): Uint8Array | undefined {
+    let frame = peer.outbox.shift(room, isDataDue, roomNext);
+    while (frame !== undefined && peer.datagramSize.isKnownToFail(DATA_OVERHEAD + frame.length)) {
+      // Its certain loss would look like congestion, and slow down the frames that do fit.
+      this.context.counters.drop('too_long');
+      peer.datagramSize.wantLarger(now);
+      frame = peer.outbox.shift(room, isDataDue, roomNext);
+    }
+    return frame;
   }
 
   /** Pads `length` bytes of frames to the peer's run length, or makes them the new one. Returns the length. */
@@ -180,6 +180,8 @@ export class Packer {
  * @param isRequesting whether a report request waits. It is repeated if it is lost, and so may join a run of any size.
  */
 function maxBytesOf({ outbox, datagramSize }: Peer, isRequesting: boolean): number {
+  // A single frame needs no limit, because the first is always taken.
+  if (outbox.frames === 1) return DATA_OVERHEAD + outbox.bytes;
   if (outbox.waitingRepairs > 0) return datagramSize.base;
   const hasOtherControl = outbox.controlFrames > (isRequesting ? 1 : 0);
   if (outbox.nextUnicastBytes > MAX_FRAME_BYTES && !hasOtherControl) return datagramSize.bytes;

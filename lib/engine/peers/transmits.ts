@@ -3,7 +3,7 @@ import { Fifo } from '../base/fifo.js';
 import { DATA_OVERHEAD, NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
-import { Packer } from './packer.js';
+import { Packer, type RunPlace } from './packer.js';
 import type { PeerTable } from './peer-table.js';
 import type { Peer } from './peer.js';
 
@@ -122,7 +122,7 @@ export class Transmits {
     return total + max <= MAX_RUN_BYTES && this.packer.hasRoomFor(max) ? this.pack(peer, 'next', now) : undefined;
   }
 
-  private pack(peer: Peer, run: 'first' | 'next' | undefined, now: number): Uint8Array | undefined {
+  private pack(peer: Peer, run: RunPlace, now: number): Uint8Array | undefined {
     const datagram = this.packer.pack(peer, now, run);
     return datagram && this.counted(datagram, peer);
   }

@@ -162,7 +162,8 @@ describe('a datagram', () => {
     [1_200, 0],
     [1_352, 1],
   ])('that probes %i bytes is excused from the loss count %i times', (bytes, count) => {
-    peer.datagramSize.nextProbe = vi.fn<() => void>().mockReturnValueOnce({ bytes, token: new Uint8Array(8) });
+    vi.spyOn(peer.datagramSize, 'hasProbe', 'get').mockReturnValueOnce(true);
+    pin(peer.datagramSize, { nextProbe: () => ({ bytes, token: new Uint8Array(8) }) });
     const sentProbe = vi.spyOn(peer.flow.path, 'sentProbe');
     lab.peers.enqueue(peer);
     expect([drain(), sentProbe.mock.calls.length]).toEqual([[[bytes]], count]);
