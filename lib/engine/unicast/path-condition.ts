@@ -25,6 +25,11 @@ export class PathCondition {
     private readonly speculation: Speculation,
   ) {}
 
+  /** The link that carries the stream. Undefined on the direct path. */
+  get relay(): Peer | undefined {
+    return this.isSettled ? undefined : this.selector.relay;
+  }
+
   /** Returns whether the path is still settled. @param peer the member, if there is a session. */
   confirm(peer: Peer | undefined, now: number): boolean {
     this.isSettled &&= this.pressure.isRuledOut && peer !== undefined && peer.isSessionCertain(now);

@@ -247,42 +247,32 @@ export class SendStream {
     return undefined;
   }
 
-  private takeNew(maxBytes: number, now: number): Chunk {
+  private takeNew(maxBytes: number, sentAt: number): Chunk {
     const start = this.sent;
-    this.sent = Math.min(this.sendLimit, start + maxBytes);
-    const chunk: Chunk = {
-      start,
-      end: this.sent,
-      number: 0,
-      sentAt: now,
-      ackMode: 'normal',
-      state: 'in_flight',
-      first: undefined,
-    };
+    const end = Math.min(this.sendLimit, start + maxBytes);
+    const chunk: Chunk = { start, end, number: 0, sentAt, ackMode: 'normal', state: 'in_flight', first: undefined };
+    this.sent = end;
     this.chunks.push(chunk);
     this.counts.in_flight++;
     return chunk;
   }
 
   private takeLost(maxBytes: number): Chunk {
-    const index = this.chunks.findIndex(({ state }) => state === 'lost');
-    const chunk = this.chunks[index]!;
+    const { chunks } = this;
+    const index = chunks.findIndex(({ state }) => state === 'lost');
+    const chunk = chunks[index]!;
     const { number, sentAt, ackMode } = chunk;
     chunk.first ??= { number, sentAt, ackMode };
     // A retransmission has the base size, which may be below that of the first transmission.
     if (chunk.end - chunk.start > maxBytes) {
-      this.chunks.splice(index + 1, 0, { ...chunk, start: chunk.start + maxBytes });
+      chunks.splice(index + 1, 0, { ...chunk, start: chunk.start + maxBytes });
       this.counts.lost++;
       chunk.end = chunk.start + maxBytes;
     }
     // Small neighbours share a retransmission.
-    for (
-      let next = this.chunks[index + 1];
-      next?.state === 'lost' && next.end - chunk.start <= maxBytes;
-      next = this.chunks[index + 1]
-    ) {
-      chunk.end = next.end;
-      this.chunks.splice(index + 1, 1);
+    while (chunks[index + 1]?.state === 'lost' && chunks[index + 1]!.end - chunk.start <= maxBytes) {
+      chunk.end = chunks[index + 1]!.end;
+      chunks.splice(index + 1, 1);
       this.counts.lost--;
     }
     this.setState(chunk, 'in_flight');

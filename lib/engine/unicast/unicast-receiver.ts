@@ -46,6 +46,11 @@ export class UnicastReceiver {
     this.stream = new ReceiveStream(this.parser);
   }
 
+  /** Whether an ack is pending, on any path. */
+  get owesAck(): boolean {
+    return this.stream.ackAt < Infinity || this.ackVia.size > 0;
+  }
+
   /** Returns when `sendDueAcks()` must be called: now, or at `ackAt`. @param peer the member, or a relay. */
   receive(peer: Peer, data: UnicastData, now: number): 'ack_now' | 'ack_later' | 'refused' {
     const { stream } = this;
