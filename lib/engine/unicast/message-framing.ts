@@ -1,4 +1,4 @@
-import { writeUint } from '../base/byte-order.js';
+import { readUint, writeUint } from '../base/byte-order.js';
 
 /** Body length (4 bytes), kind (1) and id (6), big-endian. */
 export const HEADER_BYTES = 11;
@@ -44,6 +44,8 @@ export function writeHeader(target: Uint8Array, at: number, kind: number, id: nu
 
 /** Splits a byte stream into messages, and joins their fragments. A body that arrives in one piece is not copied. */
 export class MessageParser {
+  /** The header may be split between two chunks. */
+  private readonly header = new Uint8Array(HEADER_BYTES);
   private headerBytes = 0;
   private length = 0;
   private kind = 0;
@@ -61,15 +63,14 @@ export class MessageParser {
   ) {}
 
   push(bytes: Uint8Array, start: number): void {
+    const { header } = this;
     let at = start;
     while (at < bytes.length) {
-      for (; this.headerBytes < HEADER_BYTES; this.headerBytes++) {
-        if (at === bytes.length) return;
-        const byte = bytes[at++]!;
-        if (this.headerBytes < 4) this.length = this.length * 256 + byte;
-        else if (this.headerBytes === 4) this.kind = byte;
-        else this.id = this.id * 256 + byte;
-      }
+      while (this.headerBytes < HEADER_BYTES && at < bytes.length) header[this.headerBytes++] = bytes[at++]!;
+      if (this.headerBytes < HEADER_BYTES) return;
+      this.length = readUint(header, 0, 4);
+      this.kind = header[4]!;
+      this.id = readUint(header, 5, 6);
       const count = Math.min(this.length - this.received, bytes.length - at);
       this.append(bytes.subarray(at, at + count));
       at += count;
@@ -98,8 +99,6 @@ export class MessageParser {
 
   private endMessage(): void {
     this.headerBytes = 0;
-    this.length = 0;
-    this.id = 0;
     this.received = 0;
     this.body = undefined;
     this.isSkipping = false;

@@ -34,17 +34,10 @@ export class ReceiveStream {
   }
 
   receive({ number, base, offset, bytes }: UnicastData): 'in_order' | 'out_of_order' | 'refused' {
-    if (base < this.base) return 'refused';
     if (base > this.base) this.restart(base);
-    const { held } = this;
-    const isInOrder = offset === this.offset && held.length === 0;
-    if (offset <= this.offset) {
-      this.consume(offset, bytes);
-      while (held.length > 0 && held[0]!.offset <= this.offset) {
-        const next = held.shift()!;
-        this.consume(next.offset, next.bytes);
-      }
-    } else if (!this.hold(offset, bytes)) return 'refused';
+    const isInOrder = base === this.base && offset === this.offset && !this.hasGap;
+    if (isInOrder) this.consume(offset, bytes);
+    else if (base < this.base || !this.fitIn(offset, bytes)) return 'refused';
     this.number = Math.max(this.number, number);
     this.unackedBytes += bytes.length;
     return isInOrder ? 'in_order' : 'out_of_order';
@@ -109,6 +102,17 @@ export class ReceiveStream {
   private consume(offset: number, bytes: Uint8Array): void {
     this.parser.push(bytes, this.offset - offset);
     this.offset = Math.max(this.offset, offset + bytes.length);
+  }
+
+  /** Takes a chunk that is out of order, or may close a gap. Returns false if there is no room for it. */
+  private fitIn(offset: number, bytes: Uint8Array): boolean {
+    if (offset > this.offset) return this.hold(offset, bytes);
+    this.consume(offset, bytes);
+    while (this.hasGap && this.held[0]!.offset <= this.offset) {
+      const next = this.held.shift()!;
+      this.consume(next.offset, next.bytes);
+    }
+    return true;
   }
 
   private hold(offset: number, bytes: Uint8Array): boolean {
