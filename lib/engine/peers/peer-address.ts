@@ -34,11 +34,8 @@ export class PeerAddress {
   /** Whether dialling `listedAt` can distinguish a move from a second address. Another IP family may be unreachable. */
   get mayHaveMoved(): boolean {
     const { listedAt, endpoint } = this;
-    return (
-      listedAt !== undefined &&
-      !isLoopback(listedAt) &&
-      listedAt.address.includes(':') === endpoint.address.includes(':')
-    );
+    if (listedAt === undefined || isLoopback(listedAt)) return false;
+    return listedAt.address.includes(':') === endpoint.address.includes(':');
   }
 
   /** Whether the peer has moved away from this address, so that a record with it is out of date. */

@@ -133,10 +133,8 @@ export class PositionSender {
   private defer(position: StreamPosition, now: number): void {
     this.deferred.add(position);
     if (this.deferTimer.isSet) return;
-    const intervalMs = Math.min(
-      MAX_DELAY_MS,
-      Math.max(MAX_RING_DELAY_MS, BORDER_MS_PER_MEMBER * this.source.memberCount),
-    );
+    const wantedMs = Math.max(MAX_RING_DELAY_MS, BORDER_MS_PER_MEMBER * this.source.memberCount);
+    const intervalMs = Math.min(MAX_DELAY_MS, wantedMs);
     // Each link has a phase of its own.
     const phaseMs = intervalMs * rendezvousScore(this.context.options.id, this.peer.id);
     this.context.timers.set(this.deferTimer, now + intervalMs - ((now + phaseMs) % intervalMs));

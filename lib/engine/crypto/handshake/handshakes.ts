@@ -68,11 +68,8 @@ export class Handshakes {
       this.undecryptableEventAt = now;
       this.outbox.emit({ type: 'undecryptable', endpoint: from, datagram });
     }
-    if (
-      drop === 'clock_skew' &&
-      now >= this.clockSkewEventAt + WARNING_INTERVAL_MS &&
-      this.responder.isSkewCertain(waitedMs)
-    ) {
+    const maySignalSkew = drop === 'clock_skew' && now >= this.clockSkewEventAt + WARNING_INTERVAL_MS;
+    if (maySignalSkew && this.responder.isSkewCertain(waitedMs)) {
       this.clockSkewEventAt = now;
       this.outbox.emit({ type: 'clock_skew', endpoint: from, skewMs: this.responder.lastSkewMs });
     }
