@@ -52,6 +52,7 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
 export class Providers {
   /** The objects that are no providers, so that each call does not list the providers again. */
   private readonly unlisted = new WeakSet<object>();
+  private listed: readonly unknown[] = [];
 
   constructor(private readonly node: GwyhNode) {
     if (!node.isRunning) cacheInternalsOf(node).beforeStartupHooks?.(() => this.nameAll());
@@ -62,7 +63,10 @@ export class Providers {
     if (this.unlisted.has(origin)) return undefined;
     const isConsumer = origin[PROVIDER_ORIGIN] === origin;
     // Naming takes much longer than listing, and `ModuleRef.create()` may bring a new object for each job.
-    if (isConsumer || cacheInternalsOf(this.node).listProviders?.().includes(origin)) this.nameAll();
+    // The list may hold a Proxy in place of the origin, so any new provider counts.
+    const providers = cacheInternalsOf(this.node).listProviders?.() ?? [];
+    if (isConsumer || providers.some((each, index) => !Object.is(each, this.listed[index]))) this.nameAll();
+    this.listed = providers;
     if (origin[NAME] === undefined) this.unlisted.add(origin);
     return origin[NAME];
   }

@@ -182,6 +182,18 @@ describe('methods with one key', () => {
     for (const name of ['books', 'films']) expect(await (await loadLazily(app, name)).find(7)).toBe(name);
   });
 
+  it('keep two lazy modules apart if a Proxy calls the method on its target', async () => {
+    @Injectable()
+    class Traced extends Table {
+      constructor(@Inject('TABLE') table) {
+        super(table);
+        return new Proxy(this, { get: (target, name) => (name === 'find' ? id => target.find(id) : target[name]) });
+      }
+    }
+    const { app } = await start({});
+    for (const name of ['books', 'films']) expect(await (await loadLazily(app, name, Traced)).find(7)).toBe(name);
+  });
+
   it('stay on their instance if their module is lazy, since another replica may have loaded a namesake', async () => {
     const { apps, cluster, warnings } = await start({}, { size: 2, distribute: true });
     await (await loadLazily(apps[0], 'books', mixin('books'))).find(7);
