@@ -75,11 +75,12 @@ it.each([
 });
 
 /** Lets 200 reads of one key run for a time. Returns how many have a value by then. */
-async function readTogether(cache, loader, ms) {
+async function readTogether(cache, loader, ms, optionsOf = _i => ({})) {
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
   onTestFinished(() => vi.useRealTimers());
   let answered = 0;
-  for (let i = 0; i < 200; i++) void cache.wrap('k', () => loader(i)).then(() => answered++);
+  const count = () => answered++;
+  for (let i = 0; i < 200; i++) void cache.wrap('k', () => loader(i), optionsOf(i)).then(count, () => {});
   for (let passed = 0; passed < ms; passed += 1_000) await vi.advanceTimersByTimeAsync(1_000).then(() => sleep(0));
   return answered;
 }
@@ -88,6 +89,14 @@ const after = ms => new Promise(resolve => setTimeout(resolve, ms, 'value'));
 it('a load of 65 s is repeated by few of its readers, and the others get its value', async () => {
   const { a } = await startPair();
   expect([await readTogether(a, () => after(65_000), 66_000), a.stats().loads]).toEqual([190, 11]);
+});
+
+it.each([
+  ['was aborted', i => (i === 3 ? AbortSignal.abort().throwIfAborted() : after(65_000)), undefined, 11],
+  ['has timed out', () => after(65_000), i => (i === 3 ? { loadTimeoutMs: 1_000 } : {}), 10],
+])('a slow load keeps its readers if one that gives up %s', async (_name, loader, optionsOf, loads) => {
+  const { a } = await startPair();
+  expect([await readTogether(a, loader, 66_000, optionsOf), a.stats().loads]).toEqual([190, loads]);
 });
 
 it('the readers of a load that hangs get the value of its first repeat', async () => {
