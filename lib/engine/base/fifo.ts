@@ -1,6 +1,4 @@
-/**
- * A first-in, first-out queue on a growing ring: push and shift in constant time, no garbage while it keeps its size.
- */
+/** A queue on a growing ring: push and shift in constant time, and no garbage while it keeps its size. */
 export class Fifo<T> {
   /** Not to be changed from outside. A getter would cost a call in code that is not optimized yet. */
   length = 0;

@@ -34,9 +34,7 @@ const MAX_ENDED = 1_024;
 
 export type SessionTableLimits = Readonly<typeof SESSION_TABLE_LIMITS>;
 
-/**
- * All live sessions by the index that arrives in packets. Indices of pending handshakes are taken from the same space.
- */
+/** All live sessions, by the index that arrives in packets. Pending handshakes share those indices. */
 export class SessionTable {
   /** Counter of the datagram that `match` found a session for. */
   lastCounter = 0;

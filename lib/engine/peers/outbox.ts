@@ -13,10 +13,7 @@ export const RELAY_LANE = 1;
 /** Outbox capacity, bytes, unless `maxMessageBytes` needs more. Bounds the memory that a blocked peer holds. */
 export const OUTBOX_BYTES = 4 * 1024 * 1024;
 
-/**
- * Extra capacity for control frames, bytes. Bounded because a peer can request member pages faster than the link
- * carries them.
- */
+/** Extra room for control frames, bytes. Bounded, since a peer can request member pages faster than they leave. */
 export const CONTROL_BYTES = 1024 * 1024;
 
 /**

@@ -58,9 +58,7 @@ export function encodeEvent(
   return Buffer.from(writeEvent(pattern, data, metadata, maxBytes, 'emit', { payloads, isReply: false, replace }));
 }
 
-/**
- * Encodes an event into a shared buffer: use or copy the result before the next call. Throws like `encodeEvent()`.
- */
+/** Like `encodeEvent()`, but into a shared buffer: use or copy the result before the next call. */
 export function writeEvent(
   pattern: string,
   data: unknown,

@@ -31,9 +31,7 @@ export interface DatagramSocket {
   readonly offload?: OffloadState;
   /** Bytes accepted by `send` that the network has not taken yet. */
   readonly queuedBytes: number;
-  /**
-   * Whether the memory of sent datagrams may be reused while `queuedBytes` is 0. Default: false.
-   */
+  /** Whether the memory of sent datagrams may be reused while `queuedBytes` is 0. Default: false. */
   readonly releasesSent?: boolean;
   /** Size of the receive buffer, in bytes as the operating system counts them. Default: 425,984. */
   readonly receiveBufferBytes?: number;

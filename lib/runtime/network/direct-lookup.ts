@@ -3,10 +3,7 @@ import { Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 
-/**
- * Resolves a name without `getaddrinfo`: from the hosts file, then from DNS with the search domains. Rejects when it
- * finds nothing, and on systems that lack these files.
- */
+/** Resolves a name without `getaddrinfo`, from the hosts file or DNS. Rejects if it finds nothing, or lacks the files. */
 export async function directLookup(host: string, signal: AbortSignal): Promise<string[]> {
   const listed = hostsFileAddresses(await readFile('/etc/hosts', 'utf8'), host);
   if (listed.length > 0) return listed;

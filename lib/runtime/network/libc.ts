@@ -90,10 +90,7 @@ function importUnbundled(name: string): Promise<unknown> {
   return import(/* webpackIgnore: true */ /* @vite-ignore */ name);
 }
 
-/**
- * Jest runs each test file in a context of its own. If koffi were evaluated there, its one native object would keep every
- * such context alive, so the main context loads it.
- */
+/** The main context loads koffi. In the context of a Jest test file, it would keep each such context alive. */
 async function loadKoffi(): Promise<typeof Koffi> {
   const main = runInThisContext('globalThis') as typeof globalThis;
   if (main === globalThis) return ((await importUnbundled('koffi')) as { default: typeof Koffi }).default;

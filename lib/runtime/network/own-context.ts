@@ -1,7 +1,4 @@
 import { createEmptyResource } from '../../shared/index.js';
 
-/**
- * The async context of all callbacks. Otherwise handlers of remote events would inherit the `AsyncLocalStorage` state
- * (user, tenant, trace) of the request that emitted last.
- */
+/** The async context of all callbacks, so that no handler inherits the `AsyncLocalStorage` state of the last emit. */
 export const ownContext = createEmptyResource();

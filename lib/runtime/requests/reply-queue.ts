@@ -49,10 +49,7 @@ export class ReplyQueue implements ReadyQueue {
     this.deferred.getOrInsertComputed(id, () => new Set()).add(request);
   }
 
-  /**
-   * Whether a reply may be queued. Only a stream that is too fast for the network by itself is refused before the
-   * overdraft.
-   */
+  /** Whether a reply may be queued. Before the overdraft, only a stream that outruns the network is refused. */
   admits(request: ServedRequest, bytes: number): boolean {
     const queued = request.hasReplied ? this.queuedOf(request) : 0;
     return queued + bytes <= SMALL_REPLY_BYTES || (queued < this.messenger.maxBytes / 2 && !this.isOverdrawn);

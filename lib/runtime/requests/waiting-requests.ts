@@ -21,10 +21,7 @@ export type WaitingParts = Pick<
   'diagnostics' | 'handlerScheduler' | 'messenger' | 'scheduler' | 'settings'
 >;
 
-/**
- * Holds requests until their handlers can start: first behind their caller's earlier events, and then for a `concurrency`
- * slot and for the event loop.
- */
+/** Holds each request behind its caller's earlier events, and then for a `concurrency` slot and the event loop. */
 export class WaitingRequests {
   /** The requests that their callers have given up before they started. */
   shed = 0;

@@ -12,10 +12,7 @@ const HALF_LIFE_MS = 5_000;
 
 /** What an emit may wait for: a listener, a queue group, a replica, or the links that carry gossip. */
 export abstract class Consumer {
-  /**
-   * Emits do not wait while no more than this is pending, although the consumer is behind. 0 if the normal limit
-   * applies.
-   */
+  /** While no more than this is pending, emits do not wait for the consumer. 0 if the normal limit applies. */
   raisedLimit = 0;
   /** How long emits have waited at the raised limit, ms. */
   waitedAtLimitMs = 0;

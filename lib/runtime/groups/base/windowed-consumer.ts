@@ -9,10 +9,7 @@ const WINDOW_BYTES = 4_194_304;
 
 export type ConsumerParts = Pick<MessagingParts, 'messenger' | 'reachability' | 'settings'>;
 
-/**
- * A queue group or a replica: a consumer whose events take memory until it reports their outcome. Times are monotonic
- * ms.
- */
+/** A queue group or a replica, whose events take memory until it reports their outcome. Times are monotonic ms. */
 export abstract class WindowedConsumer<Parts extends ConsumerParts> extends Consumer implements Account {
   /** Memory of the unfinished events. */
   bytes = 0;
