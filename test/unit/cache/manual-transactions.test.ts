@@ -336,6 +336,17 @@ it('a manual transaction within cache.transaction() caches what it has loaded be
   expect(await app.read('again')).toBe('loaded');
 });
 
+it('the commit of a manual transaction invalidates at once, although cache.transaction() goes on', async () => {
+  const app = await start();
+  await app.cache.transaction(async () => {
+    const runner = await app.begin();
+    await app.cache.invalidate('row');
+    await app.readOutside('old');
+    await runner.end();
+    expect(await app.readOutside('new')).toBe('new');
+  });
+});
+
 it('a DataSource that is initialized again is still tracked', async () => {
   const app = await start();
   await app.source.initialize();
