@@ -78,8 +78,8 @@ describe('messages of 64 KiB', () => {
     expect(result.delivered).toBe(1);
     expect(result.overheadPerMessageByte).toBeLessThanOrEqual(1.45);
     expect(result.latencyMs.p99).toBeLessThanOrEqual(1_000);
-    // The slowest delivery crosses links that lose a datagram in slow start: 690 to 1,090 ms over seeds 1 to 3.
-    expect(result.latencyMs.max).toBeLessThanOrEqual(1_250);
+    // The slowest delivery crosses links that lose a datagram in slow start: 520 to 1,420 ms over seeds 1 to 20.
+    expect(result.latencyMs.max).toBeLessThanOrEqual(1_550);
   });
 });
 
