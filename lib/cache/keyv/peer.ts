@@ -15,9 +15,6 @@ const WAIT_STEPS = 4;
 /** Further rows wait, and then share pages. */
 const MAX_PAGES_IN_FLIGHT = 8;
 
-/** Behind this many waiting rows, loads wait like writes, so that they do not fill the link. */
-const MAX_QUEUED_LOADS = 100;
-
 /** The share by which a replica's clock may run slower than this one. */
 const MAX_DRIFT = 0.001;
 
@@ -41,8 +38,6 @@ export class Peer {
   isSilent = false;
   /** It may lack the rows from this time on, on the node's clock. If it is silent too, it is sent no more. */
   behindSince = Infinity;
-  /** How long its last answer to a page took. */
-  roundTripMs = 0;
   private readonly queue = new Map<string, QueuedRow>();
   private pagesInFlight = 0;
   private isReminding = false;
@@ -54,10 +49,6 @@ export class Peer {
     private readonly node: GwyhNode,
     private readonly link: PeerLink,
   ) {}
-
-  get hasBacklog(): boolean {
-    return !this.isSilent && this.queue.size > MAX_QUEUED_LOADS;
-  }
 
   /** Resolves when the replica has the row, or is silent. The time behind this node's own backlog is no silence. */
   send(row: Row): Promise<void> | undefined {
@@ -140,8 +131,7 @@ export class Peer {
     const sentAt = clock.now();
     try {
       await this.link.request('push', this.id, payload);
-      this.roundTripMs = clock.now() - sentAt;
-      if (this.roundTripMs < SILENCE_MS && this.queue.size === 0) this.isSilent = false;
+      if (clock.now() - sentAt < SILENCE_MS && this.queue.size === 0) this.isSilent = false;
       return true;
     } catch {
       return false;

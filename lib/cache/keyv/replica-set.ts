@@ -15,9 +15,6 @@ export const REQUEST_TIMEOUT_MS = 5_000;
 /** Sending a loaded value to all replicas may take this many bytes. A larger one goes only to those that read it. */
 const MAX_FAN_OUT_BYTES = 65_536;
 
-/** A replica that lacks a loaded value only loads it again, so a reader waits no longer for one, ms. */
-const LOAD_WAIT_MS = 10;
-
 export type RequestName = 'push' | 'fetch' | 'sync';
 
 /** A `stranger` has no store of this service. */
@@ -81,18 +78,15 @@ export class ReplicaSet implements PeerLink {
     return this.peers.getOrInsertComputed(id, () => new Peer(id, this.node, this));
   }
 
-  /** Resolves when each replica has the row, or is silent, or for a load is slow. Undefined if there is none to wait for. */
+  /** Resolves when each replica has the row, or is silent. Undefined if there is none to wait for. */
   send(row: Row): Promise<unknown> | undefined {
     const sent = this.asPushed(row);
-    const isOptional = row.loadedBy !== undefined && !this.peers.values().some(peer => peer.hasBacklog);
     const arrivals: Promise<void>[] = [];
     for (const peer of this.peers.values()) {
       const arrival = peer.send(sent);
-      const isTooSlow = peer.isSilent || (isOptional && peer.roundTripMs > LOAD_WAIT_MS);
-      if (arrival !== undefined && !isTooSlow) arrivals.push(arrival);
+      if (arrival !== undefined && !peer.isSilent) arrivals.push(arrival);
     }
-    if (arrivals.length === 0) return undefined;
-    return isOptional ? endsWithin(this.node, LOAD_WAIT_MS, Promise.all(arrivals)) : Promise.all(arrivals);
+    return arrivals.length === 0 ? undefined : Promise.all(arrivals);
   }
 
   /** Leaves out a loaded value that is too large to send unasked. */

@@ -39,30 +39,6 @@ it('a replica behind a slow link delays one write, and still gets all', async ()
   expect([waits.filter(ms => ms > 50).length, await readAll(replicas, 'k')]).toEqual([1, [29, 29, 29]]);
 });
 
-it.each(['slow', 'crashed'])('loads hardly wait for a replica that is %s, and still reach the others', async fault => {
-  const { cluster, replicas, network } = await start();
-  if (fault === 'crashed') replicas[2].crash();
-  else network.conditions = (_from, to) => ({ latencyMs: to.address === replicas[2].host ? 200 : 0.5 });
-  const waits = [];
-  for (let i = 0; i < 30; i++) {
-    waits.push(await cluster.timed(() => replicas[0].call(cache => cache.wrap(`${i}`, () => i))));
-    expect(await readAll([replicas[1]], `${i}`)).toEqual([i]);
-    await network.run(100);
-  }
-  expect(Math.max(...waits)).toBeLessThan(15);
-  expect(waits.at(-1)).toBeLessThan(2);
-});
-
-it('a long warm-up waits for a slow replica, and so does the next write', async () => {
-  const { replicas, network } = await start(2);
-  network.conditions = () => ({ latencyMs: 100 });
-  await replicas[0].call(async cache => {
-    for (let i = 0; i < 2_000; i++) await cache.wrap(`${i}`, () => i);
-    await cache.set('changed', 'new');
-  });
-  expect(await replicas[1].call(cache => cache.mget(['1999', 'changed']))).toEqual([1_999, 'new']);
-});
-
 it.each([900, 3_000, 30_000, 200_000])('the first read after a pause of %i ms is current', async pauseMs => {
   const { cluster, replicas, network } = await start();
   replicas[2].stall();
