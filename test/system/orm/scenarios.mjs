@@ -87,14 +87,15 @@ export const BANK = [
     },
   })),
   {
-    title: 'a transaction sends an invalidation twice',
+    title: 'an invalidation is sent at once, and at the end of each transaction around it',
     inTransaction: true,
     needsDefaults: true,
     async run({ a, sql, way }) {
       const id = await createAccount(sql);
       const before = await a.count('sent');
       await a.call('bank/deposit', way, id, 5);
-      assert.equal((await a.count('sent')) - before, 2);
+      const transactions = way === 'a QueryRunner in cache.transaction()' ? 2 : 1;
+      assert.equal((await a.count('sent')) - before, 1 + transactions);
     },
   },
   {
