@@ -61,14 +61,10 @@ export function findReader(callers: readonly NodeJS.CallSite[], isRaw: boolean):
 
 /** The functions that await a read, and could have its `set()`. Names do not keep their closures alive. */
 export function nameAwaiters(callers: readonly NodeJS.CallSite[], reader: Reader): string[] {
-  const names = callers.filter(site => site.isAsync()).map(nameOf);
+  const names = callers.filter(site => site.isAsync()).map(nameOfSite);
   return names.filter(name => (reader === 'wrap' ? CACHE_MANAGER_FILE.test(name) : !LIBRARY_FILE.test(name)));
 }
 
-export function nameCallers(): string[] {
-  return captureCallers('application').map(nameOf);
-}
-
-function nameOf(site: NodeJS.CallSite): string {
+export function nameOfSite(site: NodeJS.CallSite): string {
   return `${site.getFileName() ?? 'node:'} ${site.getFunctionName()} ${site.getEnclosingLineNumber?.()}`;
 }

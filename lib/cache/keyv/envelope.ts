@@ -5,19 +5,14 @@ const START = '{"value":';
 const END = /(?:,"expires":([\d.]+))?\}$/;
 const MAX_END_LENGTH = 50;
 
-export interface Envelope<Value = unknown> {
-  value?: Value;
-  expires?: number | undefined;
-}
-
 /** @param expiresAt applies to a text in another format. */
 export function openEnvelope(data: unknown, expiresAt: number): Entry {
-  if (typeof data !== 'string') return { value: (data as Envelope | undefined)?.value, expiresAt };
+  if (typeof data !== 'string') return { value: (data as Partial<Entry> | undefined)?.value, expiresAt };
   const end = data.startsWith(START) ? END.exec(data.slice(-MAX_END_LENGTH)) : null;
   return { value: end === null ? data : data.slice(0, -end[0].length), expiresAt, isText: true };
 }
 
-export function closeEnvelope({ value, expiresAt, isText }: Entry): Envelope | string {
+export function closeEnvelope({ value, expiresAt, isText }: Entry): { value: unknown; expires: unknown } | string {
   const expires = expiresAt === Infinity ? undefined : expiresAt;
   if (!isText) return { value, expires };
   const text = value as string;

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { LRUCache } from 'lru-cache';
 import type { HandlerEnclosure } from '../../shared/index.js';
 import { type Moment, momentOf } from '../base/moment.js';
-import { captureCallers, findReader, nameAwaiters, nameCallers, type Reader } from './callers.js';
+import { captureCallers, findReader, nameAwaiters, nameOfSite, type Reader } from './callers.js';
 import type { RowTable } from './row-table.js';
 
 /** Bounds the open misses of one flow, and those that the store keeps by key. */
@@ -148,7 +148,8 @@ function openMissesOfFlow(id: string | undefined): Miss[] {
 
 /** The strays that may be the caller's: those of pages, and those that one of the calling functions has awaited. */
 function selectCallersOwn(strays: readonly Miss[]): Miss[] {
-  const names = strays.length === 0 || flows.getStore() instanceof Map ? [] : nameCallers();
+  const names =
+    strays.length === 0 || flows.getStore() instanceof Map ? [] : captureCallers('application').map(nameOfSite);
   return strays.filter(miss => miss.reader === 'interceptor' || miss.awaitedBy.some(name => names.includes(name)));
 }
 

@@ -8,6 +8,7 @@ import { parseId } from '../base/cache-name.js';
 import { BusClient } from '../bus/bus-client.js';
 import type { FlushReason } from '../bus/flush-log.js';
 import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
+import { isForeign } from '../values/deserialize.js';
 import { beginFlow, Misses } from './misses.js';
 import { type ChangeKind, RecentChanges } from './recent-changes.js';
 import { REQUEST_TIMEOUT_MS, type Rows } from './replica-set.js';
@@ -18,6 +19,8 @@ import { digestOfValue, StoredValues } from './stored-values.js';
 
 /** How long a replica remembers that a value is on its way, if it never comes, ms. */
 const ANNOUNCED_MS = 12 * REQUEST_TIMEOUT_MS;
+
+const OTHER_RUNTIME = 'GwyhKeyvStore misses values, because only some replicas run on Bun. Use one runtime for all.';
 
 const byNode = new WeakMap<object, SharedRows>();
 
@@ -91,6 +94,7 @@ export class SharedRows implements Subscriber, Rows {
   }
 
   receive(row: Row): void {
+    if (row.value?.body && isForeign(row.value.body)) this.client.warn('GWYH_KEYV_VALUE_NOT_SHARED', OTHER_RUNTIME);
     const held = this.table.peek(row.id);
     // A fetched value is as old as the row that has announced it.
     const since =

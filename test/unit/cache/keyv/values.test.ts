@@ -1,5 +1,5 @@
 import { Exclude, instanceToPlain } from 'class-transformer';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { createStoreCluster, readAll } from '../../../support/nodes/store-cluster.js';
 
 class Account {
@@ -50,6 +50,14 @@ it('a replica misses a class that it does not know, and state with it draws a wa
   expect(cluster.warnings).toEqual([expect.stringMatching(/"Account".*"classes"/)]);
   await replicas[1].call(cache => cache.wrap('other', () => new Account()));
   expect(await read()).toStrictEqual(Array(2).fill({ account: new Account() }));
+});
+
+it('a replica on Bun warns when values from Node.js arrive', async () => {
+  const { cluster, set } = await start();
+  process.versions.bun = '1.5.0';
+  onTestFinished(() => void delete process.versions.bun);
+  for (const value of [1, 2]) await set(value);
+  expect(cluster.warnings).toEqual([expect.stringMatching(/GWYH_KEYV_VALUE_NOT_SHARED/)]);
 });
 
 const classNamed = (name: string) =>
