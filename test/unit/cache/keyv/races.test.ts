@@ -144,6 +144,18 @@ it('a set() is kept if its flow has hit the key since its miss', async () => {
   expect(await readAll([a, b], 'k')).toEqual(['newer', 'newer']);
 });
 
+it("a set() is kept if its flow has missed the key again since another's del()", async () => {
+  const { a, b, beginFill } = await start();
+  const finish = await beginFill(a, async (cache, wait) => {
+    await cache.get('k');
+    await wait();
+    await fillByHand(cache, () => 'new');
+  });
+  await b.call(del);
+  await finish();
+  expect(await readAll([a, b], 'k')).toEqual(['new', 'new']);
+});
+
 it('a busy key is stored again while an overtaken load of unknown origin still runs, and that load is refused', async () => {
   const { a, b, beginFill } = await start();
   const finishOld = await beginFill(a, fillWithHelper);
