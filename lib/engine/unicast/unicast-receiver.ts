@@ -43,7 +43,8 @@ export class UnicastReceiver {
       if (kind === CONFINE_KIND) selector.confine();
       else events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length });
     });
-    this.stream = new ReceiveStream(this.parser);
+    // The acks of a stream do the job of a broadcast's NACK.
+    this.stream = new ReceiveStream(this.parser, () => context.counters.repairsRequested++);
   }
 
   /** Whether an ack is pending, on any path. */
@@ -51,34 +52,32 @@ export class UnicastReceiver {
     return this.stream.ackAt < Infinity || this.ackVia.size > 0;
   }
 
-  /** Returns when `sendDueAcks()` must be called: now, or at `ackAt`. @param peer the member, or a relay. */
-  receive(peer: Peer, data: UnicastData, now: number): 'ack_now' | 'ack_later' | 'refused' {
+  /** Takes data from the direct path. Returns when `sendDueAcks()` must be called: now, or at `ackAt`. */
+  receive(member: Peer, data: UnicastData, now: number): 'ack_now' | 'ack_later' | 'refused' {
     const { stream } = this;
-    this.via = peer.id === this.id ? undefined : peer.id;
+    this.via = undefined;
     const result = stream.receive(data);
-    if (result === 'refused') {
-      this.context.counters.drop('unicast_window');
-      return 'refused';
-    }
+    if (result === 'refused') return this.refuse();
     this.receivedAt = now;
-    if (this.via !== undefined) {
-      this.ackVia.add(peer.id);
-      this.wasRelayed = true;
-      // If only the relay's ack were prompt, a good direct path would look silent.
-      stream.expediteAck(now);
-      return 'ack_now';
-    }
-    // The acks of a stream do the job of a broadcast's NACK.
-    const hasSkipped = stream.recordDirect(data.number, peer.connectedAt);
-    if (hasSkipped) this.context.counters.repairsRequested++;
-    const isDue = stream.scheduleAck(data, result === 'in_order' && !hasSkipped, now);
-    return isDue ? 'ack_now' : 'ack_later';
+    const hasSkipped = stream.recordDirect(data.number, member.connectedAt);
+    return stream.scheduleAck(data, result === 'in_order' && !hasSkipped, now);
+  }
+
+  receiveRelayed(relay: Peer, data: UnicastData, now: number): 'ack_now' | 'refused' {
+    this.via = relay.id;
+    if (this.stream.receive(data) === 'refused') return this.refuse();
+    this.receivedAt = now;
+    this.ackVia.add(relay.id);
+    this.wasRelayed = true;
+    // If only the relay's ack were prompt, a good direct path would look silent.
+    this.stream.expediteAck(now);
+    return 'ack_now';
   }
 
   /** Early data gets no ack of its own: its relayed copy does, or its repetition after the handshake. */
   receiveEarly(data: UnicastData): void {
     this.via = undefined;
-    if (this.stream.receive(data) === 'refused') this.context.counters.drop('unicast_window');
+    if (this.stream.receive(data) === 'refused') this.refuse();
   }
 
   /** @param peer the member, if there is a session. */
@@ -92,6 +91,11 @@ export class UnicastReceiver {
     const { stream } = this;
     if (stream.ackAt < Infinity && !stream.hasGap)
       writeUnicastAck(writer, this.takeDirectAck(), this.context.ownDelay.seconds);
+  }
+
+  private refuse(): 'refused' {
+    this.context.counters.drop('unicast_window');
+    return 'refused';
   }
 
   private ackDirectly(peer: Peer | undefined, now: number): void {
