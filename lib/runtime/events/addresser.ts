@@ -117,7 +117,9 @@ export class Addresser {
     }
     const known = routes.get(key);
     if (known !== undefined && now < known.expiresAt) return known;
-    return keep(routes, key, this.createRoute({ zones: zones?.slice(), pattern, routedAs }, now, known?.topic));
+    const route = this.createRoute({ zones: zones?.slice(), pattern, routedAs }, now, known?.topic);
+    routes.delete(key);
+    return (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
   }
 
   /** @param topic that of an expired route, which its last batch may still have. */
@@ -152,13 +154,4 @@ export class Addresser {
     if (!(settings.deliverToSelf ?? pattern !== undefined) || zones?.includes(settings.zone) === false) return false;
     return interest.of(APPLICATION_LANE)?.matches(routedAs) === true;
   }
-}
-
-function keep(
-  routes: LookupCache<string | undefined, EmitRoute>,
-  key: string | undefined,
-  route: EmitRoute,
-): EmitRoute {
-  routes.delete(key);
-  return (key?.length ?? 0) <= MAX_PATTERN_LENGTH ? routes.offer(key, route) : route;
 }
