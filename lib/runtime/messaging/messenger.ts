@@ -84,9 +84,7 @@ export class Messenger {
     for (const kind of kinds) this.handlers[kind] = handler;
   }
 
-  receive(message: UnicastEvent): void {
-    this.handlers[message.kind]?.(message);
-  }
+  readonly receive = (message: UnicastEvent): void => this.handlers[message.kind]?.(message);
 
   probe(id: NodeId): void {
     this.engine.probe(this.settings.network.now(), id);
@@ -170,11 +168,7 @@ export class Messenger {
     if (this.local === messages) this.local = undefined;
     this.localBytes = 0;
     if (this.localLanes.size > 0) this.localLanes.clear();
-    for (const message of messages) this.pump.handlers.deliver(receiveIn, this, message);
+    for (const message of messages) this.pump.handlers.deliver(this.receive, message, undefined);
     this.hooks.resumeWriters();
   }
-}
-
-function receiveIn(messenger: Messenger, message: UnicastEvent): void {
-  messenger.receive(message);
 }

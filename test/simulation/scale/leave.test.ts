@@ -97,9 +97,9 @@ describe('a member that the closing emitter has not heard of', () => {
     const { farewells, receiver } = newcomer.node['running'].messaging.events;
     const referrals = vi.spyOn(farewells, 'receiveReferral');
     // A fetch brings all lanes, so it can overtake the referral of any lane but the first.
-    vi.spyOn(receiver, 'receiveEvents').mockImplementationOnce((...args) => {
+    vi.spyOn(receiver, 'receiveAside').mockImplementationOnce((...args) => {
       farewells.receiveReferral(...referrals.mock.calls[0]);
-      receiver.receiveEvents(...args);
+      receiver.receiveAside(...args);
     });
     await emit(fleet, emitter, 300, () => 'invoice.due');
     await close(fleet, emitter);

@@ -21,6 +21,8 @@ import { TICK_MS } from './ticks.js';
 /** Departed emitters whose sequences are kept, so that nothing is delivered twice if one returns. */
 const MAX_DEPARTED = 4_096;
 
+type SourcePositions = Greeting | Fence | Farewell | Summary;
+
 type DirectReceiverParts = Pick<DeliveryParts, 'messageLost' | 'scheduler'> & SourceParts;
 
 /** Passes the events of other nodes to the `Source` of their emitter and lane, and bounds the memory of all sources. */
@@ -58,34 +60,35 @@ export class DirectReceiver implements SourceHost {
 
   receiveEvents(from: NodeId, message: EventsMessage, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { lane } = message.topic;
-    const interest = this.parts.interest.of(lane);
-    if (interest === undefined) this.refuse(from, message);
-    else this.sourceOf(from, lane).receiveEvents(message, interest.epoch, arrival, isByNotice, now);
+    const source = this.findSource(from, lane);
+    if (source?.epoch !== undefined) source.receiveEvents(message, arrival, isByNotice, now);
+    else if (this.parts.interest.of(lane) === undefined) this.refuse(from, message);
+    else this.sourceOf(from, lane).receiveEvents(message, arrival, isByNotice, now);
+  }
+
+  /** Takes a message outside the emitter's stream: a warning, or events that it repeats at its close. */
+  receiveAside(from: NodeId, message: EventsMessage, arrival: Arrival, now: number): void {
+    const source = this.wantedSource(from, message.topic.lane);
+    if (message.flags & Flag.late) source?.receiveWarning(message);
+    else source?.receiveRepeated(message, arrival, now);
+  }
+
+  interestChanged(): void {
+    for (const lanes of this.sources.values())
+      for (const [lane, source] of lanes) source.epoch = this.parts.interest.of(lane)?.epoch;
   }
 
   receiveRepair(origin: NodeId, message: EventsMessage, from: NodeId, now: number): void {
     this.findSource(origin, message.topic.lane)?.receiveRepair(message, from, now);
   }
 
-  receivePositions(
-    from: NodeId,
-    message: Greeting | Fence | Farewell | Summary,
-    isByNotice: boolean,
-    now: number,
-  ): void {
-    const interest = this.parts.interest.of(message.lane);
-    if (message.origin === this.parts.messenger.self.id || interest === undefined) return;
-    const source = this.sourceOf(message.origin, message.lane);
-    switch (message.type) {
-      case 'greeting':
-        return source.receiveGreeting(message, isByNotice, now);
-      case 'fence':
-        return source.receiveFence(message);
-      case 'farewell':
-        return source.receiveFarewell(message, interest.epoch);
-      case 'summary':
-        return source.receiveSummary(message, from, now);
-    }
+  receivePositions(from: NodeId, message: SourcePositions, isByNotice: boolean, now: number): void {
+    if (message.origin === this.parts.messenger.self.id) return;
+    const source = this.wantedSource(message.origin, message.lane);
+    if (message.type === 'greeting') source?.receiveGreeting(message, isByNotice, now);
+    else if (message.type === 'fence') source?.receiveFence(message);
+    else if (message.type === 'farewell') source?.receiveFarewell(message);
+    else source?.receiveSummary(message, from, now);
   }
 
   /** Holds a request while earlier events of its caller are outstanding. Returns false if it may run at once. */
@@ -162,13 +165,18 @@ export class DirectReceiver implements SourceHost {
   }
 
   /** The emitter of an event for one service awaits an answer even from a replica that has stopped listening. */
-  private refuse(from: NodeId, { flags, topic, count, last }: EventsMessage): void {
-    if (topic.service === undefined || count === 0 || flags & Flag.farewell) return;
+  private refuse(from: NodeId, { topic, count, last }: EventsMessage): void {
+    if (topic.service === undefined || count === 0) return;
     if (last > (this.findSource(from, topic.lane)?.inbox.received ?? 0)) this.service.refuse(from, last);
   }
 
   private findSource(origin: NodeId, lane: string): Source | undefined {
     return this.sources.get(origin)?.get(lane);
+  }
+
+  /** Like `sourceOf()`, but undefined unless this node listens to the lane. */
+  private wantedSource(origin: NodeId, lane: string): Source | undefined {
+    return this.parts.interest.of(lane) && this.sourceOf(origin, lane);
   }
 
   /** Creates the source if there is none. */

@@ -152,7 +152,7 @@ export class FarewellFetcher {
       const message = this.decoder.decode(id, part.body);
       if (message !== undefined && message.flags & Flag.farewell) {
         const repeated = { ...message, ageMs: message.ageMs + keptMs };
-        return this.receiver.receiveEvents(origin, repeated, arrival, true, now);
+        return this.receiver.receiveAside(origin, repeated, arrival, now);
       }
     }
     engine.counters.drop('malformed');

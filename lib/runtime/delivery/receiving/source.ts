@@ -68,6 +68,8 @@ type SourceState = InboxState | 'awaitingRepair' | 'greeted';
 export class Source {
   readonly inbox: Inbox;
   readonly reports: ProgressReports;
+  /** That of this node's present interest in the lane. Undefined while it does not listen. */
+  epoch: number | undefined;
   private readonly requests = new HeldRequests();
   /** Undefined until the emitter's first warning. */
   private lateWatch: LateWatch | undefined;
@@ -89,6 +91,7 @@ export class Source {
     private readonly host: SourceHost,
   ) {
     this.inbox = new Inbox(id, lane, host.parts, host.service);
+    this.epoch = host.parts.interest.of(lane)?.epoch;
     this.foreignRepairs = new ForeignRepairs(this.inbox);
     this.reports = new ProgressReports(this.inbox, host.parts, host.notices, () => host.watch(this));
   }
@@ -114,15 +117,14 @@ export class Source {
     this.update();
   }
 
-  /** @param epoch of this node's present interest in the lane. */
-  receiveEvents(message: EventsMessage, epoch: number, arrival: Arrival, isByNotice: boolean, now: number): void {
+  /** Takes a batch or a poll. Requires that this node listens to the lane. */
+  receiveEvents(message: EventsMessage, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { inbox, reports } = this;
+    const epoch = this.epoch!;
     const { flags, previous, last, count } = message;
     const isPoll = count === 0;
     this.lateWatch?.recordMessage();
-    if (flags & Flag.late) return this.receiveWarning(message);
     inbox.isEmitterIdle = isPoll && !(flags & Flag.more);
-    if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
     reports.isByNotice = isByNotice;
     if (flags & Flag.behind) this.host.parts.leftBehind.leftBehind(inbox.id);
     if (message.epoch < epoch) {
@@ -140,6 +142,25 @@ export class Source {
       if (isPoll) reports.watchHandlers();
       if (flags & Flag.report) reports.answer();
     }
+    this.update();
+  }
+
+  /** A warning that calls no event overdue is a forewarning. */
+  receiveWarning({ previous, last }: EventsMessage): void {
+    this.lateWatch?.recordMessage();
+    if (previous > 0) return this.inbox.reportOverdue(previous, last);
+    this.watchLate().forewarn(last);
+    this.update();
+  }
+
+  /** Takes events that a closing emitter repeats for all members. */
+  receiveRepeated(message: EventsMessage, arrival: Arrival, now: number): void {
+    const { inbox } = this;
+    this.lateWatch?.recordMessage();
+    inbox.isEmitterIdle = message.count === 0 && !(message.flags & Flag.more);
+    const followsGossip = message.after >= (inbox.firstGossiped?.sequence ?? Infinity);
+    if (message.last <= inbox.received || !this.wants(message.topic, now - message.ageMs, followsGossip)) return;
+    inbox.addBatch({ ...message, previous: this.beforeFarewell }, arrival, now);
     this.update();
   }
 
@@ -180,10 +201,9 @@ export class Source {
     this.update();
   }
 
-  /** @param epoch of this node's present interest in the lane. */
-  receiveFarewell({ positions, settled }: Farewell, epoch: number): void {
+  receiveFarewell({ positions, settled }: Farewell): void {
     const lastWanted = this.readPositions(positions, false);
-    const hasConfirmedAll = settled.includes(settledIdOf(this.host.parts.messenger.self.id, epoch));
+    const hasConfirmedAll = settled.includes(settledIdOf(this.host.parts.messenger.self.id, this.epoch!));
     // The emitter holds nothing back that it does not name or repeat.
     this.inbox.isOpen = false;
     this.inbox.hasFarewell = true;
@@ -276,26 +296,10 @@ export class Source {
     return this.lateWatch;
   }
 
-  /** A warning that calls no event overdue is a forewarning. */
-  private receiveWarning({ previous, last }: EventsMessage): void {
-    if (previous > 0) return this.inbox.reportOverdue(previous, last);
-    this.watchLate().forewarn(last);
-    this.update();
-  }
-
   /** The message does not continue what has arrived, and is discarded. */
   private awaitRetransmission({ count, last }: EventsMessage): void {
     this.inbox.isOpen = true;
     if (count > 0) this.inbox.expect(last);
-  }
-
-  /** Takes events that a closing emitter repeats for all members. */
-  private receiveRepeated(message: EventsMessage, arrival: Arrival, now: number): void {
-    const { inbox } = this;
-    const followsGossip = message.after >= (inbox.firstGossiped?.sequence ?? Infinity);
-    if (message.last <= inbox.received || !this.wants(message.topic, now - message.ageMs, followsGossip)) return;
-    inbox.addBatch({ ...message, previous: this.beforeFarewell }, arrival, now);
-    this.update();
   }
 
   /** Returns the last sequence among the positions that this node wants, or 0. Notes those that are for its service. */
@@ -327,14 +331,13 @@ export class Source {
   }
 
   private answerGreeting({ knownEpoch, clockOffset }: OpenGreeting): void {
-    const { inbox } = this;
+    const { inbox, epoch } = this;
     const { interest, engine } = this.host.parts;
     this.greeting = undefined;
     const grownAt = interest.grownAt(inbox.lane, knownEpoch);
     const isFirstInterest = grownAt === interest.joinedAt;
     const first = isFirstInterest ? inbox.firstGossiped : undefined;
     const since = Math.min(grownAt, first?.at ?? Infinity) + clockOffset;
-    const epoch = interest.of(inbox.lane)?.epoch;
     const baseline = engine.baselineOf(inbox.id);
     // If a gossiped event from before the join arrived late, the direct events after it would be missing.
     inbox.skipGossip(baseline ?? 0);
