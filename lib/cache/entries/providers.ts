@@ -1,14 +1,16 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { cacheInternalsOf } from '../../runtime/internal.js';
 import { PROVIDER_ORIGIN, type ProviderName } from '../../shared/index.js';
+import type { BusClient } from '../bus/bus-client.js';
 import { chainOf } from '../values/classes.js';
+import { areIdentical, createName, findLookalike, nameLookalike } from './lookalikes.js';
 import type { MethodIdentity } from './methods.js';
 
 /** Tells the providers of one class apart, by the identity of its value. */
 const NAME = Symbol('provider');
 
-/** Stands for all objects that are no providers, such as guards. */
-const NO_PROVIDER: ProviderName = { text: '', doubt: 'lazy' };
+/** Stands for all objects if no `GwyhModule` lists the providers. */
+const NO_PROVIDER = createName();
 
 type Provider = { readonly [NAME]?: ProviderName; readonly [PROVIDER_ORIGIN]?: Provider };
 
@@ -33,7 +35,7 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
   declaring.add(prototype);
   return (instance, providers) => {
     const origin = instance[PROVIDER_ORIGIN] ?? instance;
-    const provider = origin[NAME] ?? providers?.findName(origin) ?? NO_PROVIDER;
+    const provider = origin[NAME] ?? findLookalike(origin) ?? providers?.findName(origin) ?? NO_PROVIDER;
     // A Proxy around the provider may wrap the function that `instance.constructor` returns.
     const type: Function = Object.getPrototypeOf(instance).constructor;
     if (last?.provider === provider && last.type === type) return last.method;
@@ -50,29 +52,26 @@ export function declareMethod(prototype: object, name: string | symbol): Identif
 
 /** Names the providers and controllers of one application that have cached methods. */
 export class Providers {
-  /** The objects that are no providers, so that each call does not list the providers again. */
-  private readonly unlisted = new WeakSet<object>();
   private listed: readonly unknown[] = [];
 
-  constructor(private readonly node: GwyhNode) {
-    if (!node.isRunning) cacheInternalsOf(node).beforeStartupHooks?.(() => this.nameAll());
+  constructor(private readonly parts: { readonly node: GwyhNode; readonly client: BusClient }) {
+    if (!parts.node.isRunning) cacheInternalsOf(parts.node).beforeStartupHooks?.(() => this.nameAll());
   }
 
   /** For an object without a name. It may belong to a lazy module, or stand for a request-scoped consumer. */
   findName(origin: Provider): ProviderName | undefined {
-    if (this.unlisted.has(origin)) return undefined;
     const isConsumer = origin[PROVIDER_ORIGIN] === origin;
     // Naming takes much longer than listing, and `ModuleRef.create()` may bring a new object for each job.
     // The list may hold a Proxy in place of the origin, so any new provider counts.
-    const providers = cacheInternalsOf(this.node).listProviders?.() ?? [];
-    if (isConsumer || providers.some((each, index) => !Object.is(each, this.listed[index]))) this.nameAll();
+    const providers = cacheInternalsOf(this.parts.node).listProviders?.();
+    if (providers === undefined) return undefined;
+    if (isConsumer || !areIdentical(providers, this.listed)) this.nameAll();
     this.listed = providers;
-    if (origin[NAME] === undefined) this.unlisted.add(origin);
-    return origin[NAME];
+    return origin[NAME] ?? nameLookalike(origin, this.parts.client);
   }
 
   private nameAll(): void {
-    for (const [origin, name] of cacheInternalsOf(this.node).listOrigins?.() ?? []) {
+    for (const [origin, name] of cacheInternalsOf(this.parts.node).listOrigins?.() ?? []) {
       if (!chainOf(origin).some(each => declaring.has(each))) continue;
       const value = (origin as Provider)[NAME] ?? name;
       Reflect.defineProperty(origin as Provider, NAME, { value, configurable: true });

@@ -1,4 +1,4 @@
-import { Controller, Get, Inject, Injectable, mixin as withRandomName, Scope, UseGuards } from '@nestjs/common';
+import { Controller, Get, Inject, Injectable, Logger, mixin as withRandomName, Scope, UseGuards } from '@nestjs/common';
 import { APP_GUARD, ContextIdFactory, LazyModuleLoader, ModuleRef, ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
@@ -361,6 +361,71 @@ describe('methods with one key', () => {
     const proxy = new Proxy(orders, { get: (target, name) => (name === 'constructor' ? () => {} : target[name]) });
     for (const each of [orders, proxy, Object.create(orders)]) await each.find(1);
     expect(loads()).toBe(1);
+  });
+});
+
+async function startCreating() {
+  const jobs = { provide: 'jobs', inject: [ModuleRef], useFactory: ref => ({ create: type => ref.create(type) }) };
+  const { app, ...rest } = await start({ providers: [jobs, Users] });
+  return { ...rest, create: async (type, table?) => Object.assign(await app.get('jobs').create(type), { table }) };
+}
+
+describe('objects that are no providers', () => {
+  class Job extends Rows {
+    logger = new Logger('Job');
+
+    constructor(@Inject(Users) readonly users) {
+      super();
+    }
+  }
+
+  it('share their entries only if their fields are identical', async () => {
+    const { create, loads, warnings } = await startCreating();
+    const tables = ['books', 'films', 1, '1', Symbol('table'), Symbol('table'), Symbol.for('table')];
+    for (const table of [...tables, ...tables]) {
+      const job = await create(Job, table);
+      expect([await job.find(7), await job.find(7)]).toEqual([table, table]);
+    }
+    expect([loads(), warnings]).toEqual([tables.length, []]);
+  });
+
+  it('are kept apart by objects in their fields, which may be filled later', async () => {
+    const { create } = await startCreating();
+    const [books, films] = [await create(Job, []), await create(Job, [])];
+    for (const job of [books, films]) await job.find(1);
+    books.table.push('book');
+    expect([await books.find(7), await films.find(7)]).toEqual([['book'], []]);
+  });
+
+  it('are kept apart by private fields', async () => {
+    class Tenant extends Rows {
+      #table;
+      get table() {
+        return this.#table;
+      }
+      set table(table) {
+        this.#table = table;
+      }
+    }
+    const { create } = await startCreating();
+    for (const table of ['books', 'films']) expect(await (await create(Tenant, table)).find(7)).toBe(table);
+  });
+
+  it('get entries of their own when a field changes, and keep those through further changes', async () => {
+    const { create, loads } = await startCreating();
+    for (const table of ['books', 'films']) {
+      const job = await create(Job, 'settings');
+      await job.find(1);
+      for (const calls of [1, 2, 3]) expect(await Object.assign(job, { table, calls }).find(7)).toBe(table);
+    }
+    expect(loads()).toBe(3);
+  });
+
+  it('draw a warning if each of thousands differs', async () => {
+    const { create, warnings } = await startCreating();
+    const first = await create(Job);
+    for (let table = 0; table <= 10_000; table++) await Object.assign(new Job(first.users), first, { table }).find(7);
+    expect(warnings).toEqual([expect.stringContaining('(reason: fields)')]);
   });
 });
 
