@@ -1,5 +1,6 @@
-import { Exclude, instanceToPlain } from 'class-transformer';
+import { Exclude, Expose, instanceToPlain, Transform } from 'class-transformer';
 import { expect, it, onTestFinished } from 'vitest';
+import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { createStoreCluster, readAll } from '../../../support/nodes/store-cluster.js';
 
 class Account {
@@ -75,6 +76,35 @@ it.each(['Set', 'User'])('an entity named %s is not taken for a namesake that hi
   await set(new Entity());
   await replicas[0].call(cache => cache.set('other', new Dto()));
   expect(instanceToPlain(await read())).toEqual([{}, undefined]);
+});
+
+it.each([
+  ['@Exclude()', type => Exclude()(type.prototype, 'hash')],
+  ['@Exclude() on the class', type => Exclude()(type)],
+  ['@Expose()', type => Expose({ groups: ['admin'] })(type.prototype, 'hash')],
+  ['@Transform()', type => Transform(() => '***')(type.prototype, 'hash')],
+  ['@Exclude() in a base class', type => Exclude()(Object.getPrototypeOf(type.prototype), 'hash')],
+])('a replica that knows only a namesake without %s misses the value', async (_name, hide) => {
+  const [Entity, Dto] = [0, 1].map(() => class User extends classNamed('Base') {});
+  hide(Entity);
+  const { replicas, set, read } = await start();
+  await replicas[1].call(cache => cache.set('other', new Dto()));
+  await set(new Entity());
+  expect(await read()).toStrictEqual([new Entity(), undefined]);
+  await replicas[1].call(cache => cache.set('other', new Entity()));
+  expect(await read()).toStrictEqual([new Entity(), new Entity()]);
+});
+
+it('two stores may each list a class of one name', async () => {
+  const Dto = class Account {
+    name = 'a';
+  };
+  const { replicas, set, read } = await start({ store: { classes: [Account] } });
+  for (const { node } of replicas) void new GwyhKeyvStore(node, { classes: [Dto] });
+  for (const value of [new Account(), new Dto()]) {
+    await set(value);
+    expect(await read()).toStrictEqual([value, value]);
+  }
 });
 
 it('state with a listed class outlasts a change of its code', async () => {
