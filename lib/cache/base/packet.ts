@@ -8,27 +8,21 @@ export interface Packet<Message> {
   readonly body: Uint8Array;
 }
 
-/** JSON has no infinities, so the largest numbers stand for them. */
-function limitNumber(value: number): number {
-  return Math.abs(value) === Infinity ? Math.sign(value) * Number.MAX_VALUE : value;
-}
-
-function restoreNumber(value: number): number {
-  return Math.abs(value) === Number.MAX_VALUE ? Math.sign(value) * Infinity : value;
-}
-
-/** Returns a copy. A replacer or reviver would do the same, but makes JSON several times slower. */
-function mapNumbers(value: unknown, map: (value: number) => number): unknown {
-  if (typeof value === 'number') return map(value);
+/**
+ * JSON has no infinities, so the largest numbers stand for them. Returns a copy in which `to` replaces `from`, with either
+ * sign. A replacer or reviver would do the same, but makes JSON several times slower.
+ */
+function swapNumbers(value: unknown, from: number, to: number): unknown {
+  if (typeof value === 'number') return Math.abs(value) === from ? Math.sign(value) * to : value;
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(item => mapNumbers(item, map));
+  if (Array.isArray(value)) return value.map(item => swapNumbers(item, from, to));
   const copy: Record<string, unknown> = { ...value };
-  for (const name of Object.keys(copy)) copy[name] = mapNumbers(copy[name], map);
+  for (const name of Object.keys(copy)) copy[name] = swapNumbers(copy[name], from, to);
   return copy;
 }
 
 export function encodePacket(message: object, body: Uint8Array = new Uint8Array()): Uint8Array {
-  const json = Buffer.from(JSON.stringify(mapNumbers(message, limitNumber)));
+  const json = Buffer.from(JSON.stringify(swapNumbers(message, Infinity, Number.MAX_VALUE)));
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(json.length);
   return Buffer.concat([length, json, body]);
@@ -38,6 +32,6 @@ export function encodePacket(message: object, body: Uint8Array = new Uint8Array(
 export function decodePacket<Message>(payload: Uint8Array): Packet<Message> {
   const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
   const end = LENGTH_BYTES + bytes.readUInt32BE();
-  const message = mapNumbers(JSON.parse(bytes.toString('utf8', LENGTH_BYTES, end)), restoreNumber) as Message;
-  return { message, body: new Uint8Array(bytes.subarray(end)) };
+  const message = swapNumbers(JSON.parse(bytes.toString('utf8', LENGTH_BYTES, end)), Number.MAX_VALUE, Infinity);
+  return { message: message as Message, body: new Uint8Array(bytes.subarray(end)) };
 }

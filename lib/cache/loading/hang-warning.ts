@@ -1,7 +1,6 @@
-import type { GwyhNode } from '../../runtime/index.js';
 import { BackgroundTimer } from '../../runtime/internal.js';
 import { quoteKey } from '../base/invalidation.js';
-import type { BusClient } from '../bus/bus-client.js';
+import type { CacheParts } from '../distribution/fetch.js';
 import type { Read } from '../entries/read.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import type { Scope } from '../writing/scope.js';
@@ -30,10 +29,7 @@ export class HangWarning {
   private readonly loads = new Set<WatchedLoad>();
   private readonly timer = new BackgroundTimer(() => this.check());
 
-  constructor(
-    private readonly node: GwyhNode,
-    private readonly client: BusClient,
-  ) {}
+  constructor(private readonly parts: CacheParts) {}
 
   watch(load: WatchedLoad): void {
     // A timeout has its own warning.
@@ -54,7 +50,7 @@ export class HangWarning {
   }
 
   private check(): void {
-    if (this.node.isClosed) this.loads.clear();
+    if (this.parts.node.isClosed) this.loads.clear();
     for (const load of this.loads) {
       if (performance.now() - load.startedAt < HANG_MS) break;
       this.loads.delete(load);
@@ -72,8 +68,8 @@ export class HangWarning {
 
   /** A full pool also stops all other loads, whose warning must not hide the one that names the cause. */
   private warn(scope: Scope, problem: string, otherCause = ''): void {
-    if (mayHoldConnection(scope)) this.client.warn('GWYH_CACHE_LOAD_STUCK', `${problem} ${SECOND_CONNECTION}`, 'pool');
-    else this.client.warn('GWYH_CACHE_LOAD_STUCK', problem + otherCause);
+    const [cause, reason] = mayHoldConnection(scope) ? [` ${SECOND_CONNECTION}`, 'pool'] : [otherCause, ''];
+    this.parts.client.warn('GWYH_CACHE_LOAD_STUCK', problem + cause, reason);
   }
 }
 

@@ -1,10 +1,8 @@
-import { type Log, LogThrottle } from '../../shared/index.js';
+import type { Log } from '../../shared/index.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 import { keyTag, MAX_TAGS, tagsCoveredBy } from '../entries/dependencies.js';
 import type { Read } from '../entries/read.js';
-
-const MAX_WARNINGS = 10;
 
 /** The hits of a transaction. Its database has not seen those reads, so no lock or isolation level protects them. */
 export class HiddenReads {
@@ -27,18 +25,10 @@ export class HiddenReads {
 }
 
 /** Warns once for each prefix of a key, since the write may not depend on the value. */
-export class LostUpdateWarning {
-  private readonly throttle = new LogThrottle(performance, Infinity, MAX_WARNINGS);
-
-  constructor(private readonly logger: Log) {}
-
-  warn(key: string): void {
-    if (!this.throttle.admit(prefixOf(key))) return;
-    this.logger.warn(
-      'GWYH_CACHE_LOST_UPDATE',
-      `A transaction has read the key ${quoteKey(key)} from the cache, and then invalidated it. The database did ` +
-        'not see that read, so a write that depends on it can overwrite a concurrent write (a lost update). Put ' +
-        '@GwyhInvalidates() on the method that both reads and writes.',
-    );
-  }
+export function warnOfLostUpdate(logger: Log, key: string): void {
+  const message =
+    `A transaction has read the key ${quoteKey(key)} from the cache, and then invalidated it. The database did ` +
+    'not see that read, so a write that depends on it can overwrite a concurrent write (a lost update). Put ' +
+    '@GwyhInvalidates() on the method that both reads and writes.';
+  logger.warnOnce('GWYH_CACHE_LOST_UPDATE', message, prefixOf(key));
 }
