@@ -27,7 +27,6 @@ export class PathDelay {
   /** Consecutive samples that agree on a longer round trip. */
   private increase: { readonly ms: number; samples: number; at: number } | undefined;
   private requestedAt = -Infinity;
-  private intervalMs = MEASURE_MS;
 
   /** Whether the last sample has waited on its way. */
   get hasQueue(): boolean {
@@ -41,7 +40,8 @@ export class PathDelay {
 
   /** Returns whether the next ack should be a sample, and if so records the request. */
   requestSample(now: number): boolean {
-    if (now - Math.max(this.sampledAt, this.requestedAt) < this.intervalMs) return false;
+    const intervalMs = this.isRising ? CONFIRM_MS : MEASURE_MS;
+    if (now - Math.max(this.sampledAt, this.requestedAt) < intervalMs) return false;
     this.requestedAt = now;
     return true;
   }
@@ -61,7 +61,6 @@ export class PathDelay {
     this.usualMs = Math.min(ms, this.usualMs ?? ms);
     if (isSlower(ms - JITTER_MS, this.usualMs)) this.confirmIncrease(ms, now);
     else this.increase = undefined;
-    this.intervalMs = this.isRising ? CONFIRM_MS : MEASURE_MS;
   }
 
   private confirmIncrease(ms: number, now: number): void {

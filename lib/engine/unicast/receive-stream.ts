@@ -9,8 +9,6 @@ const MAX_HELD_CHUNKS = 4 * UNICAST_WINDOW_CHUNKS;
 /** An ack does not wait once this much has arrived. */
 const ACK_BYTES = 32_768;
 
-type Placement = 'in_order' | 'out_of_order' | 'refused';
-
 /** Puts the bytes from one member in order, drops duplicates, and decides when to acknowledge them. */
 export class ReceiveStream {
   /** When an ack is due on the direct path. Infinity if none is pending. */
@@ -29,35 +27,30 @@ export class ReceiveStream {
   /** Chunks behind a gap, by offset. */
   private readonly held: Pick<UnicastData, 'offset' | 'bytes'>[] = [];
 
-  /** @param onSkip called when the direct path has skipped frames. */
-  constructor(
-    private readonly parser: MessageParser,
-    private readonly onSkip?: () => void,
-  ) {}
+  constructor(private readonly parser: MessageParser) {}
 
   get hasGap(): boolean {
     return this.held.length > 0;
   }
 
-  receive(data: UnicastData): Placement {
-    if (data.base !== this.base || data.offset !== this.offset || this.hasGap) return this.fitIn(data);
-    this.consume(data.offset, data.bytes);
-    return this.accept(data, 'in_order');
+  receive({ number, base, offset, bytes }: UnicastData): 'in_order' | 'out_of_order' | 'refused' {
+    if (base > this.base) this.restart(base);
+    const isInOrder = base === this.base && offset === this.offset && !this.hasGap;
+    if (isInOrder) this.consume(offset, bytes);
+    else if (base < this.base || !this.fitIn(offset, bytes)) return 'refused';
+    this.number = Math.max(this.number, number);
+    this.unackedBytes += bytes.length;
+    return isInOrder ? 'in_order' : 'out_of_order';
   }
 
   /** Records a frame that took the direct path. Returns whether that path has skipped frames before it. */
   recordDirect(number: number, connectedAt: number): boolean {
-    const skipped = number - this.directNumber - 1;
-    const isSameSession = this.connectedAt === connectedAt;
+    const hasSkipped = number > this.directNumber + 1 && this.connectedAt === connectedAt;
+    if (hasSkipped) this.skipped += number - this.directNumber - 1;
+    else if (number < this.directNumber) this.skipped--;
     this.connectedAt = connectedAt;
     this.directNumber = Math.max(this.directNumber, number);
-    if (skipped === 0) return false;
-    // The frame was only overtaken.
-    if (skipped < -1) this.skipped--;
-    if (skipped < 0 || !isSameSession) return false;
-    this.skipped += skipped;
-    this.onSkip?.();
-    return true;
+    return hasSkipped;
   }
 
   scheduleAck({ ackMode }: UnicastData, isInOrder: boolean, now: number): 'ack_now' | 'ack_later' {
@@ -99,12 +92,6 @@ export class ReceiveStream {
     this.parser.discardBody();
   }
 
-  private accept({ number, bytes }: UnicastData, placement: Placement): Placement {
-    this.number = Math.max(this.number, number);
-    this.unackedBytes += bytes.length;
-    return placement;
-  }
-
   private restart(base: number): void {
     this.base = base;
     this.offset = base;
@@ -119,31 +106,24 @@ export class ReceiveStream {
     this.offset = Math.max(this.offset, offset + bytes.length);
   }
 
-  /** Takes a chunk that is of another stream, is out of order, or may close a gap. */
-  private fitIn(data: UnicastData): Placement {
-    const { base, offset, bytes } = data;
-    if (base < this.base) return 'refused';
-    if (base > this.base) {
-      this.restart(base);
-      return this.receive(data);
-    }
-    if (offset > this.offset) return this.hold(data);
+  /** Takes a chunk that is out of order, or may close a gap. Returns false if there is no room for it. */
+  private fitIn(offset: number, bytes: Uint8Array): boolean {
+    if (offset > this.offset) return this.hold(offset, bytes);
     this.consume(offset, bytes);
     while (this.hasGap && this.held[0]!.offset <= this.offset) {
       const next = this.held.shift()!;
       this.consume(next.offset, next.bytes);
     }
-    return this.accept(data, 'out_of_order');
+    return true;
   }
 
-  private hold(data: UnicastData): Placement {
-    const { offset, bytes } = data;
+  private hold(offset: number, bytes: Uint8Array): boolean {
     const { held } = this;
-    if (offset + bytes.length > this.offset + UNICAST_WINDOW_BYTES || held.length >= MAX_HELD_CHUNKS) return 'refused';
+    if (offset + bytes.length > this.offset + UNICAST_WINDOW_BYTES || held.length >= MAX_HELD_CHUNKS) return false;
     let index = held.length;
     while (index > 0 && held[index - 1]!.offset > offset) index--;
     // A view would keep the whole datagram in memory.
     if (held[index - 1]?.offset !== offset) held.splice(index, 0, { offset, bytes: new Uint8Array(bytes) });
-    return this.accept(data, 'out_of_order');
+    return true;
   }
 }

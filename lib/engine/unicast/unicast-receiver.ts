@@ -43,8 +43,7 @@ export class UnicastReceiver {
       if (kind === CONFINE_KIND) selector.confine();
       else events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length });
     });
-    // The acks of a stream do the job of a broadcast's NACK.
-    this.stream = new ReceiveStream(this.parser, () => context.counters.repairsRequested++);
+    this.stream = new ReceiveStream(this.parser);
   }
 
   /** Whether an ack is pending, on any path. */
@@ -60,6 +59,8 @@ export class UnicastReceiver {
     if (result === 'refused') return this.refuse();
     this.receivedAt = now;
     const hasSkipped = stream.recordDirect(data.number, member.connectedAt);
+    // The acks of a stream do the job of a broadcast's NACK.
+    if (hasSkipped) this.context.counters.repairsRequested++;
     return stream.scheduleAck(data, result === 'in_order' && !hasSkipped, now);
   }
 
