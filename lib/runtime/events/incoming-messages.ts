@@ -12,7 +12,7 @@ import type { ServiceOrder } from '../groups/services/service-order.js';
 import { Kind } from '../messaging/messages.js';
 import { decodePreamble } from '../preambles/preamble-codec.js';
 
-const OTHER_KINDS = [Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair, Kind.preamble];
+const KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair, Kind.preamble];
 
 type Message = Pick<UnicastEvent, 'from' | 'kind' | 'id' | 'body'>;
 
@@ -29,8 +29,7 @@ export class IncomingMessages {
     private readonly farewells: FarewellFetcher,
     private readonly order: ServiceOrder,
   ) {
-    parts.messenger.on([Kind.events], message => this.receiveEvents(message, arrivalOf(message), false));
-    parts.messenger.on(OTHER_KINDS, message => this.receive(message, arrivalOf(message), false));
+    parts.messenger.on(KINDS, message => this.receive(message, arrivalOf(message), false));
   }
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
@@ -45,8 +44,13 @@ export class IncomingMessages {
     if (body === undefined) return engine.counters.drop('message_refused');
     const now = scheduler.now();
     switch (kind) {
-      case Kind.events:
-        return this.receiveEvents({ from, id, body }, arrival, isByNotice);
+      case Kind.events: {
+        const message = this.decoder.decode(id, body);
+        if (message === undefined) return this.dropMalformed();
+        if (message.flags & (Flag.farewell | Flag.late)) return receiver.receiveAside(from, message, arrival, now);
+        failedEmitters.heard(from, message.count > 0, now);
+        return receiver.receiveEvents(from, message, arrival, isByNotice, now);
+      }
       case Kind.eventProgress: {
         const progress = decodeProgress(body);
         if (progress === undefined) return this.dropMalformed();
@@ -77,16 +81,6 @@ export class IncomingMessages {
         return receiver.receiveRepair(origin, message, from, now);
       }
     }
-  }
-
-  private receiveEvents({ from, id, body }: Omit<Message, 'kind'>, arrival: Arrival, isByNotice: boolean): void {
-    if (body === undefined) return this.parts.engine.counters.drop('message_refused');
-    const now = this.parts.scheduler.now();
-    const message = this.decoder.decode(id, body);
-    if (message === undefined) return this.dropMalformed();
-    if (message.flags & (Flag.farewell | Flag.late)) return this.receiver.receiveAside(from, message, arrival, now);
-    this.failedEmitters.heard(from, message.count > 0, now);
-    this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
   }
 
   private dropMalformed(): void {

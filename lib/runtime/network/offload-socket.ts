@@ -179,8 +179,7 @@ export class OffloadSocket implements DatagramSocket {
 
   /** Returns the error code, if any. */
   private sendOne(to: Endpoint, address: Uint8Array, datagram: Uint8Array): string | undefined {
-    if (this.libc.sendto(this.fd, datagram, datagram.length, 0, address, address.length) >= 0) return undefined;
-    const code = this.retry(address, datagram, 0, 1);
+    const code = this.call(address, datagram, 0);
     if (code === undefined || code === 'EAGAIN') return code;
     if (code !== 'EMSGSIZE') this.fail(code, to);
     // The engine uses these sizes without probing, so they may be fragmented. Any other is lost, which it detects.
@@ -201,11 +200,7 @@ export class OffloadSocket implements DatagramSocket {
       segmentBytes === 0
         ? libc.sendto(fd, bytes, bytes.length, 0, address, address.length)
         : libc.sendSegments(fd, bytes, segmentBytes, address);
-    return result >= 0 ? undefined : this.retry(address, bytes, segmentBytes, attempt);
-  }
-
-  /** Call right after an attempt has failed. Returns the error code, unless a further attempt succeeds. */
-  private retry(address: Uint8Array, bytes: Uint8Array, segmentBytes: number, attempt: number): string | undefined {
+    if (result >= 0) return undefined;
     const code = this.lastError();
     // A full interface queue is packet loss, which the kernel reports only because of IP_RECVERR.
     if (code === 'ENOBUFS') return undefined;

@@ -50,9 +50,9 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
 
   /** Copies the payload into the open batch. @param sequence 0 for a gossiped event. */
   add(to: Target<Audience>, payload: Uint8Array, sequence: number): void {
+    if (payload.length > MAX_SHARED_BYTES) return this.addAlone(to, payload, sequence);
     const { topic, audience } = to;
     const size = LENGTH_BYTES + payload.length;
-    if (payload.length > MAX_SHARED_BYTES) return this.addAlone(to, payload, sequence, this.log.pages.take(size));
     if (!this.continues(to, sequence) || this.length + size > MAX_BYTES) this.seal();
     if (this.open === undefined) this.open = this.create(to, sequence, this.page);
     else this.takeGroupSequence(to);
@@ -69,9 +69,10 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
   }
 
   /** Like `add()`, but the event has a batch of its own, which is sealed at once. */
-  addAlone(to: Target<Audience>, payload: Uint8Array, sequence: number, page?: Uint8Array, entry?: ServiceEntry): void {
+  addAlone(to: Target<Audience>, payload: Uint8Array, sequence: number, entry?: ServiceEntry): void {
     this.seal();
     const size = LENGTH_BYTES + payload.length;
+    const page = payload.length > MAX_SHARED_BYTES && entry === undefined ? this.log.pages.take(size) : undefined;
     const batch = this.create(to, sequence, page, entry);
     batch.payloads = page?.subarray(0, size) ?? allocateKept(size);
     batch.count = 1;
