@@ -87,6 +87,27 @@ it('a channel reaches only the members that listen on it, from the moment that t
   expect([received, delivered(bystander)]).toEqual([[1, 2], 0]);
 });
 
+it('a member that listens to a channel again gets what is sent from then on, and nothing from the pause', async () => {
+  const hosts = createSwitch();
+  const [emitter, listener] = [await addHost(hosts), await addHost(hosts)];
+  const received = [];
+  const listen = () => listener.node.channel('chat').onBroadcast(payload => received.push(payload[0]));
+  const send = async id => {
+    await emitter.node.channel('chat').broadcast(Uint8Array.of(id));
+    await hosts.pass(1_000);
+  };
+  const stop = listen();
+  await joinAll(hosts);
+  await send(0);
+  stop();
+  await send(1);
+  await send(2);
+  listen();
+  await send(3);
+  await send(4);
+  expect(received).toEqual([0, 3, 4]);
+});
+
 it('a listener that adds a pattern gets its events from then on, in order with the others', async () => {
   const deployment = createDeployment(1, { latencyMs: 10 }, { patterns: ['p1'] });
   const [origin, listener] = await startInstances(deployment, 2);
