@@ -1,3 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { Exclude, Expose, instanceToPlain, Transform } from 'class-transformer';
 import { expect, it, onTestFinished } from 'vitest';
 import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
@@ -93,6 +96,16 @@ it.each([
   expect(await read()).toStrictEqual([new Entity(), undefined]);
   await replicas[1].call(cache => cache.set('other', new Entity()));
   expect(await read()).toStrictEqual([new Entity(), new Entity()]);
+});
+
+it('a class that each call declares anew is not kept', async () => {
+  const { set } = await start();
+  const store = type => Promise.resolve(set(new type())).then(() => new WeakRef(type));
+  const types = await Array.fromAsync(Array(50), () => store(classNamed('Dto')));
+  await setImmediate();
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  expect(types.filter(type => type.deref()).length).toBeLessThan(10);
 });
 
 it('two stores may each list a class of one name', async () => {
