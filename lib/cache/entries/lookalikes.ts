@@ -17,11 +17,10 @@ let lastId = 0;
 
 export const createName = (): ProviderName => ({ text: '', doubt: 'lazy' });
 
-/** Undefined until `nameLookalike()` has seen the object. */
+/** Undefined until `nameLookalike()` has seen the object, and again when it first changes a field. */
 export function findLookalike(object: object): ProviderName | undefined {
-  const fields = known.get(object)?.fields;
-  if (fields !== undefined && !areIdentical(fields, fieldsOf(object))) known.set(object, { name: createName() });
-  return known.get(object)?.name;
+  const { name, fields } = known.get(object) ?? {};
+  return fields === undefined || areIdentical(fields, fieldsOf(object)) ? name : undefined;
 }
 
 export function nameLookalike(object: object, client: BusClient): ProviderName {
@@ -33,9 +32,10 @@ export function nameLookalike(object: object, client: BusClient): ProviderName {
   const fields = fieldsOf(object);
   // Many classes create a logger for each instance, which selects no data.
   const data = fields.map(field => (hasMembers(field, 'error', 'warn', 'debug') ? null : field));
-  const state = hasHiddenState(prototype.constructor) ? [object] : [prototype, ...Reflect.ownKeys(object), ...data];
+  const isAlone = known.has(object) || hasHiddenState(prototype.constructor);
+  const state = isAlone ? [Symbol()] : [prototype, ...Reflect.ownKeys(object), ...data];
   const name = byFields.getOrInsertComputed(digestOf(JSON.stringify(state.map(identityOf))), createName);
-  known.set(object, { name, fields });
+  known.set(object, known.has(object) ? { name } : { name, fields });
   return name;
 }
 

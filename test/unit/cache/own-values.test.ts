@@ -427,6 +427,16 @@ describe('objects that are no providers', () => {
     for (let table = 0; table <= 10_000; table++) await Object.assign(new Job(first.users), first, { table }).find(7);
     expect(warnings).toEqual([expect.stringContaining('(reason: fields)')]);
   });
+
+  it('draw that warning too if they begin alike, and each changes a field', async () => {
+    const { create, warnings } = await startCreating();
+    const first = await create(Job, 'books');
+    for (let count = 0; count <= 10_000; count++) {
+      const job = Object.assign(new Job(first.users), first);
+      for (const steps of [0, 1]) await Object.assign(job, { steps }).find(7);
+    }
+    expect(warnings).toContainEqual(expect.stringContaining('(reason: fields)'));
+  });
 });
 
 const notCached = cause => [expect.stringMatching(new RegExp(`${cause}.*reason: key.*default.*key: \\(\\) => 'all'`))];
