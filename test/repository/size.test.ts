@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 /** Lower a limit after a deletion. Raise one only for a new feature, in a commit of its own. */
 const LIMITS = [
   { part: 'runtime', lines: 24_692, numbers: 513 },
-  { part: 'engine', lines: 18_666, numbers: 750 },
+  { part: 'engine', lines: 18_654, numbers: 750 },
   { part: 'cache', lines: 9_418, numbers: 146 },
   { part: 'nest', lines: 6_110, numbers: 52 },
   { part: 'adapters', lines: 3_272, numbers: 54 },

@@ -53,13 +53,11 @@ export class ReceiveStream {
     return hasSkipped;
   }
 
-  scheduleAck({ ackMode }: UnicastData, isInOrder: boolean, now: number): 'ack_now' | 'ack_later' {
-    if (!isInOrder || this.unackedBytes >= (isDelayed(ackMode) ? DELAYED_ACK_BYTES / 2 : ACK_BYTES)) {
-      this.ackAt = now;
-      return 'ack_now';
-    }
-    this.ackAt = Math.min(this.ackAt, now + ACK_DELAY_MS[ackMode]);
-    return 'ack_later';
+  /** Returns whether the frame needs its ack at once. */
+  scheduleAck({ ackMode }: UnicastData, isInOrder: boolean, now: number): boolean {
+    const isDue = !isInOrder || this.unackedBytes >= (isDelayed(ackMode) ? DELAYED_ACK_BYTES / 2 : ACK_BYTES);
+    this.ackAt = isDue ? now : Math.min(this.ackAt, now + ACK_DELAY_MS[ackMode]);
+    return isDue;
   }
 
   expediteAck(now: number): void {

@@ -51,34 +51,34 @@ export class UnicastReceiver {
     return this.stream.ackAt < Infinity || this.ackVia.size > 0;
   }
 
-  /** Takes data from the direct path. Returns when `sendDueAcks()` must be called: now, or at `ackAt`. */
-  receive(member: Peer, data: UnicastData, now: number): 'ack_now' | 'ack_later' | 'refused' {
+  /** Returns when `sendDueAcks()` must be called: now, or at `ackAt`. @param peer the member, or a relay. */
+  receive(peer: Peer, data: UnicastData, now: number): 'ack_now' | 'ack_later' | 'refused' {
     const { stream } = this;
-    this.via = undefined;
+    this.via = peer.id === this.id ? undefined : peer.id;
     const result = stream.receive(data);
-    if (result === 'refused') return this.refuse();
+    if (result === 'refused') {
+      this.context.counters.drop('unicast_window');
+      return 'refused';
+    }
     this.receivedAt = now;
-    const hasSkipped = stream.recordDirect(data.number, member.connectedAt);
+    if (this.via !== undefined) {
+      this.ackVia.add(peer.id);
+      this.wasRelayed = true;
+      // If only the relay's ack were prompt, a good direct path would look silent.
+      stream.expediteAck(now);
+      return 'ack_now';
+    }
     // The acks of a stream do the job of a broadcast's NACK.
+    const hasSkipped = stream.recordDirect(data.number, peer.connectedAt);
     if (hasSkipped) this.context.counters.repairsRequested++;
-    return stream.scheduleAck(data, result === 'in_order' && !hasSkipped, now);
-  }
-
-  receiveRelayed(relay: Peer, data: UnicastData, now: number): 'ack_now' | 'refused' {
-    this.via = relay.id;
-    if (this.stream.receive(data) === 'refused') return this.refuse();
-    this.receivedAt = now;
-    this.ackVia.add(relay.id);
-    this.wasRelayed = true;
-    // If only the relay's ack were prompt, a good direct path would look silent.
-    this.stream.expediteAck(now);
-    return 'ack_now';
+    const isDue = stream.scheduleAck(data, result === 'in_order' && !hasSkipped, now);
+    return isDue ? 'ack_now' : 'ack_later';
   }
 
   /** Early data gets no ack of its own: its relayed copy does, or its repetition after the handshake. */
   receiveEarly(data: UnicastData): void {
     this.via = undefined;
-    if (this.stream.receive(data) === 'refused') this.refuse();
+    if (this.stream.receive(data) === 'refused') this.context.counters.drop('unicast_window');
   }
 
   /** @param peer the member, if there is a session. */
@@ -92,11 +92,6 @@ export class UnicastReceiver {
     const { stream } = this;
     if (stream.ackAt < Infinity && !stream.hasGap)
       writeUnicastAck(writer, this.takeDirectAck(), this.context.ownDelay.seconds);
-  }
-
-  private refuse(): 'refused' {
-    this.context.counters.drop('unicast_window');
-    return 'refused';
   }
 
   private ackDirectly(peer: Peer | undefined, now: number): void {

@@ -65,7 +65,7 @@ export class MessagePackReader {
   /** A view, valid as long as the datagram is. */
   bytes(): Uint8Array {
     const length = this.skipBytes();
-    return this.buffer.subarray(this.position - length, this.position);
+    return length === 0 ? NO_BYTES : this.buffer.subarray(this.position - length, this.position);
   }
 
   /** Skips a binary and returns its length. The value then ends at `position`. */

@@ -124,7 +124,7 @@ describe('a skipped frame', () => {
 
   it('is not traced if a relay has carried it, but a later one is', () => {
     receiver.receive(member, frame(1), 0);
-    receiver.receiveRelayed(relay, frame(2), 0);
+    receiver.receive(relay, frame(2), 0);
     ackNow();
     receiver.receive(member, frame(3), 0);
     expect([ackNow().hasLost, transitions]).toEqual([true, []]);
@@ -137,10 +137,7 @@ describe('a skipped frame', () => {
 describe('relayed data', () => {
   it('is acknowledged at once and only once, through each relay that is still there', () => {
     const gone = lab.meet(3);
-    expect([receiver.receiveRelayed(relay, frame(1), 0), receiver.receiveRelayed(gone, frame(2), 0)]).toEqual([
-      'ack_now',
-      'ack_now',
-    ]);
+    expect([receiver.receive(relay, frame(1), 0), receiver.receive(gone, frame(2), 0)]).toEqual(['ack_now', 'ack_now']);
     lab.peers.remove(gone);
     expect([ackNow(0), ackNow(0)]).toEqual([undefined, undefined]);
     expect(relayed).toMatchObject([{ via: relay.id, to: member.id, number: 2, offset: 40, lag: 2 }]);
@@ -148,12 +145,12 @@ describe('relayed data', () => {
 
   it('makes the pending direct ack due too', () => {
     receiver.receive(member, frame(1), 0);
-    receiver.receiveRelayed(relay, frame(1), 1);
+    receiver.receive(relay, frame(1), 1);
     expect(ackNow(1)).toMatchObject({ offset: 20 });
   });
 
   it('names its relay, unlike direct and early data', () => {
-    receiver.receiveRelayed(relay, frame(1), 0);
+    receiver.receive(relay, frame(1), 0);
     receiver.receiveEarly(frame(2));
     receiver.receive(member, frame(3), 0);
     expect(messages()).toEqual([[1, idOf(2)], 2, 3]);
