@@ -65,6 +65,12 @@ export function nameAwaiters(callers: readonly NodeJS.CallSite[], reader: Reader
   return names.filter(name => (reader === 'wrap' ? CACHE_MANAGER_FILE.test(name) : !LIBRARY_FILE.test(name)));
 }
 
+/** The first function that is not on the way from a `get()` or `getRaw()` to the miss. */
+export function nameLoader(callers: readonly NodeJS.CallSite[]): string | undefined {
+  const loader = callers.slice(1).find(site => !/^get(Raw)?$/.test(site.getFunctionName() ?? ''));
+  return loader && nameOfSite(loader);
+}
+
 export function nameOfSite(site: NodeJS.CallSite): string {
   return `${site.getFileName() ?? 'node:'} ${site.getFunctionName()} ${site.getEnclosingLineNumber?.()}`;
 }

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { LRUCache } from 'lru-cache';
 import type { HandlerEnclosure } from '../../shared/index.js';
 import { type Moment, momentOf } from '../base/moment.js';
-import { captureCallers, findReader, nameAwaiters, nameOfSite, type Reader } from './callers.js';
+import { captureCallers, findReader, nameAwaiters, nameLoader, nameOfSite, type Reader } from './callers.js';
 import type { RowTable } from './row-table.js';
 
 /** Bounds the open misses of one flow, and those that the store keeps by key. */
@@ -26,6 +26,8 @@ export interface Miss {
   readonly depths: Map<string, number> | undefined;
   /** The functions that have awaited the read, and so do not inherit its flow. */
   readonly awaitedBy: readonly string[];
+  /** The function of `wrap()` that has missed, and will call `set()` unless its load fails. */
+  readonly loader: string | undefined;
   isOpen: boolean;
 }
 
@@ -79,6 +81,7 @@ export class Misses {
       depth: (previous?.depth ?? 0) + 1,
       depths: isInHandler ? undefined : (previous?.depths ?? new Map()),
       awaitedBy: isInHandler ? [] : nameAwaiters(callers, reader),
+      loader: reader === 'wrap' ? nameLoader(callers) : undefined,
       isOpen: true,
     };
     miss.depths?.set(id, Math.min(miss.depth, miss.depths.get(id) ?? Infinity));
@@ -97,7 +100,7 @@ export class Misses {
 
   /** Closes the miss that a `set()` fills. Undefined if that is a plain write. */
   claim(id: string): Fill | undefined {
-    const own = openMissesOfFlow(id).find(miss => miss.owner === this && this.isRecent(miss));
+    const own = openMissesOfFlow(id).find(miss => miss.owner === this && (this.isRecent(miss) || isCallersLoad(miss)));
     if (own !== undefined) {
       own.isOpen = false;
       return { miss: own };
@@ -125,7 +128,10 @@ export class Misses {
   }
 
   private straysOf(id: string): Miss[] {
-    return this.strays.peek(id)?.filter(miss => miss.isOpen && this.isRecent(miss)) ?? [];
+    const open = this.strays.peek(id)?.filter(miss => miss.isOpen) ?? [];
+    // cache-manager runs one load of a key at a time, so the last one may still be running.
+    const lastLoad = open.findLast(miss => miss.reader === 'wrap');
+    return open.filter(miss => miss === lastLoad || this.isRecent(miss));
   }
 
   private isRecent({ since }: Miss): boolean {
@@ -144,6 +150,11 @@ function openMissesOfFlow(id: string | undefined): Miss[] {
       if (miss.isOpen && miss.id === (id ?? miss.id)) misses.push(miss);
   }
   return misses;
+}
+
+/** A late `set()` may be a write after a load that has failed. A load's own is a fill, however long it has taken. */
+function isCallersLoad({ reader, loader }: Miss): boolean {
+  return reader === 'interceptor' || captureCallers('application').some(site => nameOfSite(site) === loader);
 }
 
 /** The strays that may be the caller's: those of pages, and those that one of the calling functions has awaited. */

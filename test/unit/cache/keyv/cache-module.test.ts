@@ -5,7 +5,7 @@ import { Test } from '@nestjs/testing';
 import { Exclude, instanceToPlain } from 'class-transformer';
 import { Keyv } from 'keyv';
 import { Keyv as Keyv5 } from 'keyv-5';
-import { of, Subject, tap } from 'rxjs';
+import { firstValueFrom, of, Subject, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../../lib/cache/index.js';
 import { GwyhModule, GwyhNode } from '../../../../lib/index.js';
@@ -137,6 +137,7 @@ async function listen(storeOptions = {}, interceptor = CacheInterceptor) {
     @UseInterceptors(interceptor)
     page(@Param('id') id) {
       loads++;
+      if (id === 'awaited') return firstValueFrom(source);
       return id === 'slow' ? source : { id };
     }
 
@@ -204,13 +205,15 @@ describe('routes', () => {
   });
 
   it.each([
-    ['page/slow', '/page/slow'],
-    ['row', 'row'],
-  ])('do not let a slow load of %s overwrite a set()', async (path, key) => {
+    ['page/slow', 0, '/page/slow'],
+    ['page/awaited', 90_000, '/page/awaited'],
+    ['row', 0, 'row'],
+  ])('do not let a load of %s overwrite a set() %i ms later', async (path, lateMs, key) => {
     const { cluster, source, get, cache } = await listen();
     const reply = get(0, path);
     await vi.waitUntil(() => source.observed);
     await cache.set(key, 'new');
+    cluster.network.advance(lateMs);
     source.next('old');
     source.complete();
     await reply.then(() => cluster.network.run(10));

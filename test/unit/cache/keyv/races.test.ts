@@ -79,6 +79,42 @@ it('a load inside a Keyv loses against del()', async () => {
   }
 });
 
+describe.each([
+  ['the store', store => [store]],
+  ['a Keyv', store => [new Keyv(store)]],
+])('after more than maxLoadMs, in %s', (_name, storesOf) => {
+  it('a load by wrap() still loses against a change', async () => {
+    const { cluster, a, b, beginFill } = await start({ storesOf });
+    const finish = await beginFill(a, wrap);
+    await b.call(set);
+    await cluster.pass(90_000, 1_000);
+    await finish('old');
+    expect(await readAll([a, b], 'k')).toEqual(['new', 'new']);
+  });
+
+  it('a load by wrap() is kept if nothing has changed since its miss, whatever has failed before', async () => {
+    const { cluster, a, b, beginFill } = await start({ storesOf });
+    await a.call(cache => wrap(cache, () => Promise.reject(new Error('down'))).catch(() => undefined));
+    await b.call(del);
+    const finish = await beginFill(a, wrap);
+    await cluster.pass(90_000, 1_000);
+    await finish('slow');
+    expect(await readAll([a, b], 'k')).toEqual(['slow', 'slow']);
+  });
+
+  it('a set() by the caller of a wrap() that has failed is a write', async () => {
+    const { cluster, a, b, beginFill } = await start({ storesOf });
+    const finish = await beginFill(a, async (cache, load) => {
+      await cache.wrap('k', () => Promise.reject(new Error('down'))).catch(() => undefined);
+      await cache.set('k', await load());
+    });
+    await b.call(set);
+    await cluster.pass(90_000, 1_000);
+    await finish('newest');
+    expect(await readAll([a, b], 'k')).toEqual(['newest', 'newest']);
+  });
+});
+
 it("a replica refuses a load that another service's del() has overtaken without its loader's knowledge", async () => {
   const { cluster, a, b, admin, beginFill } = await start();
   const finish = await beginFill(a, wrap);
