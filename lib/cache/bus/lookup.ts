@@ -77,10 +77,8 @@ function findOtherNamespaces(caches: readonly Subscriber[], wanted: CacheName): 
   const targets = targetsOf(wanted);
   const found: string[][] = [];
   for (const cache of caches) {
-    let budget = MAX_SEARCHED_IDS / caches.length;
-    for (const id of cache.ids(wanted.kind)) {
-      if (budget <= 0 || found.length === MAX_NAMESPACES) break;
-      budget--;
+    for (const id of Iterator.from(cache.ids(wanted.kind)).take(Math.ceil(MAX_SEARCHED_IDS / caches.length))) {
+      if (found.length === MAX_NAMESPACES) break;
       if (!id.endsWith(wanted.name)) continue;
       const isWanted = targets.some(({ topic, invalidation }) => topic === cache.topic && invalidation.id === id);
       const { namespace, name } = parseId(cache.topic, id);

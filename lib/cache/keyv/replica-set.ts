@@ -2,7 +2,7 @@ import { type GwyhNode, GwyhNoHandlerError, type IncomingRequest } from '../../r
 import { cacheInternalsOf } from '../../runtime/internal.js';
 import { CACHE_NAMESPACE, digestOf, type MemberId } from '../base/invalidation.js';
 import { decodePage, PageWriter } from './pages.js';
-import { endsWithin, Peer, type PeerLink, SILENCE_MS } from './peer.js';
+import { endsWithin, type Peer, type PeerLink, SILENCE_MS } from './peer.js';
 import type { RowTable } from './row-table.js';
 import { isLive, type Row } from './row.js';
 
@@ -72,10 +72,6 @@ export class ReplicaSet implements PeerLink {
   /** What counts in place of a row whose value could not be fetched. A holder that answers has evicted it. */
   fallbackFor({ holder, replaced }: Row): Row | undefined {
     return replaced?.value !== undefined && isLive(replaced) && !this.isResponsive(holder) ? replaced : undefined;
-  }
-
-  add(id: MemberId): Peer {
-    return this.peers.getOrInsertComputed(id, () => new Peer(id, this.node, this));
   }
 
   /** Resolves when each replica has the row, or is silent. Undefined if there is none to wait for. */

@@ -117,9 +117,8 @@ export class Replication {
   private tick(): void {
     if (!this.node.isRunning) return;
     this.checkForPause();
-    const { clock } = this.node;
-    this.tickedAt = clock.now();
-    this.cancelTick = clock.schedule(this.tickedAt + TICK_MS, () => this.tick());
+    this.tickedAt = this.node.clock.now();
+    this.cancelTick = this.node.clock.schedule(this.tickedAt + TICK_MS, () => this.tick());
   }
 
   private checkForPause(): void {

@@ -2,7 +2,7 @@ import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
 import { decodePacket, encodePacket } from '../base/packet.js';
 import { PageWriter } from './pages.js';
-import { endsWithin, pause, type Peer, RETRY_MS, SILENCE_MS } from './peer.js';
+import { endsWithin, pause, Peer, RETRY_MS, SILENCE_MS } from './peer.js';
 import { REQUEST_TIMEOUT_MS, type ReplicaSet, type Rows, type StreamEnd } from './replica-set.js';
 import type { Row } from './row.js';
 
@@ -109,7 +109,7 @@ export class Sync {
   /** A new peer has not been sent this replica's changes. Two that have their copies have lived apart. */
   private admit(member: MemberId, hasCopy: boolean): Peer {
     const isNew = !this.replicas.peers.has(member);
-    const peer = this.replicas.add(member);
+    const peer = this.replicas.peers.getOrInsertComputed(member, () => new Peer(member, this.node, this.replicas));
     peer.hasCopy = hasCopy;
     // A new replica copies the older rows. Recent ones may still be on their way to its source.
     const recently = this.node.clock.now() - REQUEST_TIMEOUT_MS;

@@ -58,9 +58,8 @@ function definitionOf(moduleClass: object): Definition {
 
 function dependenciesOf(type: object): unknown[] {
   const parameters = [...listOf('design:paramtypes', type)];
-  for (const { index, param } of listOf<{ index: number; param: unknown }>('self:paramtypes', type)) {
+  for (const { index, param } of listOf<{ index: number; param: unknown }>('self:paramtypes', type))
     parameters[index] = param;
-  }
   const properties = listOf<{ type: unknown }>('self:properties_metadata', type);
   return [...parameters, ...properties.map(property => property.type)];
 }
