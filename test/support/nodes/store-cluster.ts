@@ -1,4 +1,4 @@
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { createCache } from 'cache-manager';
 import { onTestFinished, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
@@ -16,18 +16,22 @@ const inFreshContext = AsyncResource.bind(work => work());
  * `instance.call()` runs a request in a context of its own until it ends, and `instance.begin()` only starts it.
  */
 export function createStoreCluster(seed = 1, conditions = { latencyMs: 0.5 }) {
-  let current;
+  // Several instances can run in one step, before the promise callbacks of any.
+  const owners = new AsyncLocalStorage();
+  let latest;
+  const current = () => owners.getStore() ?? latest;
+  const runAs = (instance, work) => owners.run((latest = instance), work);
   const cluster = new NodeCluster(seed, { conditions, createNode });
   const { network } = cluster;
   const spies = [
     vi.spyOn(BackgroundTimer.prototype, 'start').mockImplementation(function (delayMs) {
-      if (!this.isRunning) current.network.schedule(network.now() + delayMs, this.fire);
+      if (!this.isRunning) current().network.schedule(network.now() + delayMs, this.fire);
       this.isRunning = true;
     }),
   ];
   // A spy would record millions of calls.
   const { now } = Date;
-  Date.now = () => Math.floor(EPOCH + network.now() + (current?.skewMs ?? 0));
+  Date.now = () => Math.floor(EPOCH + network.now() + (current()?.skewMs ?? 0));
   onTestFinished(() => {
     Date.now = now;
     for (const spy of spies) spy.mockRestore();
@@ -35,15 +39,16 @@ export function createStoreCluster(seed = 1, conditions = { latencyMs: 0.5 }) {
 
   function createNode({ skewMs = 0, store: storeOptions = {}, storesOf = store => [store], ...options }, instance) {
     const { run } = instance;
-    instance.run = callback => run.call(instance, () => ((current = instance), callback()));
-    current = instance;
+    instance.run = callback => run.call(instance, () => runAs(instance, callback));
+    latest = instance;
     const node = new GwyhNode({ service: 'shop', ...options });
     const store = new GwyhKeyvStore(node, { sharedStoreLagMs: 0, ...storeOptions });
     const cache = createCache({ stores: storesOf(store) });
     const begin = request =>
-      new Promise(resolve =>
-        instance.network.schedule(network.now(), () => inFreshContext(() => resolve(request(cache)))),
-      );
+      new Promise(resolve => {
+        const serve = () => runAs(instance, () => resolve(request(cache)));
+        instance.network.schedule(network.now(), () => inFreshContext(serve));
+      });
     Object.assign(instance, { skewMs, store, cache, begin, call: request => network.until(begin(request)) });
     return node;
   }
