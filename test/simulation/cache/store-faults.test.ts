@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { DNS_NAME } from '../../support/nodes/node-cluster.js';
 import { createStoreCluster, readAll } from '../../support/nodes/store-cluster.js';
 
 async function start(count = 3) {
@@ -83,6 +84,27 @@ it('both sides of a partition serve, and merge their changes afterwards', async 
   await cluster.pass(40_000, 50);
   for (const replica of replicas) expect(await readState(replica)).toEqual(CHANGED);
   expect(await readAll(replicas, 'apart')).toEqual([1, 1, 1]);
+});
+
+it('a replica that sleeps through a whole deploy finds the new ones by their name, and merges with them', async () => {
+  const cluster = createStoreCluster();
+  const options = { peers: [`${DNS_NAME}:6969`] };
+  const [sleeper, ...replaced] = await cluster.startReplicas(3, options);
+  await sleeper.call(cache => cache.mset(['kept', 'changed', 'deleted'].map(key => ({ key, value: 'old' }))));
+  sleeper.stall();
+  await cluster.pass(10_000, 50);
+  for (const old of replaced) {
+    await cluster.startReplica(options);
+    old.close();
+  }
+  await cluster.running.at(-1).call(change);
+  await cluster.pass(20_000, 50);
+  sleeper.resume();
+  await sleeper.call(cache => cache.set('apart', 1));
+  expect(await cluster.until(() => cluster.isWhole, 5_000)).toBe(true);
+  await cluster.pass(1_000, 50);
+  for (const replica of cluster.running) expect(await readState(replica)).toEqual(CHANGED);
+  expect(await readAll(cluster.running, 'apart')).toEqual([1, 1, 1]);
 });
 
 it('a rolling deploy keeps state and loaded values, and logs no warning', async () => {

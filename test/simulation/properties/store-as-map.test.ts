@@ -67,6 +67,9 @@ it.each(seedsUpTo(6))('no read differs from a Map under loss, kills, pauses and 
     await first;
   }
 
+  /** A replica that wakes among strangers is in a partition, which splits the store until it has found them. */
+  const isLastLinkOfPaused = replica => paused?.others.every(each => each === replica || !each.isRunning);
+
   const faults = {
     clear: replica => replica.call(cache => cache.clear()).then(() => model.clear()),
     idle: () => network.run(pick([100, 1_000, 20_000])),
@@ -81,7 +84,8 @@ it.each(seedsUpTo(6))('no read differs from a Map under loss, kills, pauses and 
     pause(replica) {
       if (paused !== undefined) return;
       replica.stall();
-      paused = { instance: replica, until: network.now() + pick([300, 900, 1_500, 4_000, 15_000]) };
+      const others = cluster.running.filter(each => each !== replica);
+      paused = { instance: replica, others, until: network.now() + pick([300, 900, 1_500, 4_000, 15_000]) };
     },
   };
 
@@ -90,6 +94,7 @@ it.each(seedsUpTo(6))('no read differs from a Map under loss, kills, pauses and 
     const replica = pick(awake());
     if (below(20) === 0) {
       const fault = pick(Object.keys(faults));
+      if (['kill', 'deploy'].includes(fault) && isLastLinkOfPaused(replica)) await wake();
       note(fault, replica.host);
       await faults[fault](replica);
     } else {
