@@ -67,8 +67,9 @@ export function nameAwaiters(callers: readonly NodeJS.CallSite[], reader: Reader
 
 /** The first function that is not on the way from a `get()` or `getRaw()` to the miss. */
 export function nameLoader(callers: readonly NodeJS.CallSite[]): string | undefined {
-  const loader = callers.slice(1).find(site => !/^get(Raw)?$/.test(site.getFunctionName() ?? ''));
-  return loader && nameOfSite(loader);
+  // The frames of Node.js that run a microtask stand between the synchronous callers and those that await them.
+  const sites = callers.slice(1).filter(site => !/^get(Raw)?$/.test(site.getFunctionName() ?? ''));
+  return sites.map(nameOfSite).find(name => !name.startsWith('node:'));
 }
 
 export function nameOfSite(site: NodeJS.CallSite): string {

@@ -35,7 +35,7 @@ export interface Miss {
 export interface Fill {
   readonly miss: Miss;
   /** Set if the flow does not show it. The `set()` may then belong to any of these, and `miss` is the oldest. */
-  readonly candidates?: readonly Miss[];
+  readonly candidates?: readonly Miss[] | undefined;
 }
 
 /**
@@ -100,15 +100,13 @@ export class Misses {
 
   /** Closes the miss that a `set()` fills. Undefined if that is a plain write. */
   claim(id: string): Fill | undefined {
-    const own = openMissesOfFlow(id).find(miss => miss.owner === this && (this.isRecent(miss) || isCallersLoad(miss)));
-    if (own !== undefined) {
-      own.isOpen = false;
-      return { miss: own };
-    }
-    const candidates = selectCallersOwn(this.straysOf(id));
-    if (candidates.length === 0) return undefined;
-    candidates.at(-1)!.isOpen = false;
-    return { miss: candidates[0]!, candidates };
+    const mayFill = (miss: Miss): boolean => miss.owner === this && (this.isRecent(miss) || isCallersLoad(miss));
+    const own = openMissesOfFlow(id).find(mayFill);
+    const candidates = own === undefined ? selectCallersOwn(this.straysOf(id)).filter(mayFill) : undefined;
+    const newest = own ?? candidates?.at(-1);
+    if (newest === undefined) return undefined;
+    newest.isOpen = false;
+    return { miss: candidates?.[0] ?? newest, candidates };
   }
 
   /** After a hit or a `set()`, the flow knows the key, whatever it has missed before. A load still runs. */
@@ -154,7 +152,10 @@ function openMissesOfFlow(id: string | undefined): Miss[] {
 
 /** A late `set()` may be a write after a load that has failed. A load's own is a fill, however long it has taken. */
 function isCallersLoad({ reader, loader }: Miss): boolean {
-  return reader === 'interceptor' || captureCallers('application').some(site => nameOfSite(site) === loader);
+  const callers = reader === 'wrap' ? captureCallers('application') : [];
+  // `wrap()` stores through a function in its own file. It also calls the application, which may write any key.
+  const callee = callers[callers.findIndex(site => nameOfSite(site) === loader) - 1];
+  return reader === 'interceptor' || (callee !== undefined && loader!.startsWith(`${callee.getFileName()} `));
 }
 
 /** The strays that may be the caller's: those of pages, and those that one of the calling functions has awaited. */

@@ -16,6 +16,11 @@ async function fillWithHelper(cache, load) {
   if ((await readLater(cache)) === undefined) await cache.set('k', await load());
 }
 
+async function failLater(cache) {
+  await undefined;
+  await cache.wrap('k', () => Promise.reject(new Error('down'))).catch(() => undefined);
+}
+
 const wrap = (cache, load) => cache.wrap('k', load);
 const del = cache => cache.del('k');
 const clear = cache => cache.clear();
@@ -113,6 +118,24 @@ describe.each([
     await finish('newest');
     expect(await readAll([a, b], 'k')).toEqual(['newest', 'newest']);
   });
+
+  it.each(['the same job', 'another job'])(
+    "a set() in another key's loader is a write, although a wrap() has failed in %s",
+    async where => {
+      const { cluster, a, b, beginFill } = await start({ storesOf });
+      if (where === 'another job') await a.call(cache => cache.wrap('page', () => failLater(cache)));
+      const finish = await beginFill(a, (cache, load) =>
+        cache.wrap('list', async () => {
+          if (where === 'the same job') await failLater(cache);
+          await cache.set('k', await load());
+        }),
+      );
+      await b.call(set);
+      await cluster.pass(90_000, 1_000);
+      await finish('newest');
+      expect(await readAll([a, b], 'k')).toEqual(['newest', 'newest']);
+    },
+  );
 });
 
 it("a replica refuses a load that another service's del() has overtaken without its loader's knowledge", async () => {
