@@ -59,13 +59,15 @@ export type Ruling = [Verdict, isContested: boolean];
 export type Answer = Ruling | NodeId | true;
 
 /**
- * A request or its reply, sent as JSON. `clock` is the sender's time, which the updates use too. `sentAt` is that moment
- * on the receiver's clock, or a little earlier. Without it, the receiver ignores the state and the updates.
+ * A request or its reply, sent as JSON. `clock` is the sender's time, which updates and calls use too. `sentAt` is that
+ * moment on the receiver's clock, or a little earlier. Without it, the receiver ignores the state and the updates.
  */
 type Message<Item> = [clock: number, sentAt: number | null, State, version: number, hasMore: boolean, Update[], Item[]];
 
-/** The age is infinite if the message's state and updates were ignored. */
-type Received<Item> = { age: number; hasMore: boolean; items: Item[] };
+/** The age is infinite if the message's state and updates were ignored. Adding `shift` converts its sender's times. */
+type Received<Item> = { age: number; shift: number; hasMore: boolean; items: Item[] };
+
+type AnswerCall = (call: Call, age: number, shift: number, from: NodeId) => Promise<Answer>;
 
 /** The replica of this process. */
 export interface OwnReplica extends Pick<Peer, 'state' | 'stateVersion'> {
@@ -149,11 +151,11 @@ export class Peer {
     this.isSyncDue = false;
   }
 
-  /** Answers a request. `answer` gets its age, ms. */
-  async serve(request: IncomingRequest, answer: (call: Call, age: number) => Promise<Answer>): Promise<Uint8Array> {
+  /** Answers each call of a request. */
+  async serve(request: IncomingRequest, answer: AnswerCall): Promise<Uint8Array> {
     // A clock that has stood still makes a message seem old. Its sender repeats it with a new offset.
-    const { age, items } = this.receive<Call>(request.payload, request.from.zone, TIMEOUT_MS / 2);
-    const answers = await Promise.all(items.map(call => answer(call, age)));
+    const { age, shift, items } = this.receive<Call>(request.payload, request.from.zone, TIMEOUT_MS / 2);
+    const answers = await Promise.all(items.map(call => answer(call, age, shift, this.id)));
     return age === Infinity ? this.encode([], answers, NaN) : this.encode(this.takePage(items.length), answers);
   }
 
@@ -200,7 +202,7 @@ export class Peer {
     const received = reply && this.receive<Answer>(reply.payload, reply.member.zone, Infinity);
     if (received === undefined || (received.age === Infinity && isRepeat)) {
       if (!this.isRemoved) this.own.replace(this);
-      return { age: Infinity, hasMore: false, items: [] };
+      return { age: Infinity, shift: 0, hasMore: false, items: [] };
     }
     if (table.now - startedAt <= MAX_WAIT_MS) this.isSilent = false;
     const { hasMore } = received.age === Infinity ? await this.exchange([], page, true) : received;
@@ -235,12 +237,12 @@ export class Peer {
     const { now } = this.own.table;
     // The quickest recent message is the best measure. Its sender's clock may run 1 % slower than this one.
     this.offset = { ms: Math.max(clock - now, this.offset.ms - (now - this.offset.at) / 100), at: now };
-    if (sentAt === null || now - sentAt > maxAge) return { age: Infinity, hasMore, items };
+    if (sentAt === null || now - sentAt > maxAge) return { age: Infinity, shift: 0, hasMore, items };
     if (now - sentAt < this.path.roundTripMs) this.path = { zone, roundTripMs: now - sentAt };
     const shift = Math.min(now, sentAt) - clock;
     for (const update of updates) this.own.table.update(update[0], count => count.merge(update, shift, now));
     if (state === 'returning') this.avoidedUntil = now + TIMEOUT_MS / 2;
     if (version > this.stateVersion) this.own.setState(this, state, version);
-    return { age: now - sentAt, hasMore, items };
+    return { age: now - sentAt, shift, hasMore, items };
   }
 }

@@ -1,7 +1,7 @@
 import type { GwyhNode, NodeId } from '../../index.js';
 import { cacheInternalsOf, findAffine, hashOf } from '../../runtime/internal.js';
 import { STATUS_NAMESPACE } from '../../shared/index.js';
-import { BEFORE_ALL_HITS, type Count, type Hit } from './count.js';
+import type { Count, Hit } from './count.js';
 import { CountTable } from './count-table.js';
 import { MAX_WAIT_MS, type OwnReplica, Peer, sleep, type State } from './peer.js';
 
@@ -79,7 +79,7 @@ export class Replicas implements OwnReplica {
     const isUrgent = hit !== undefined && (count.size + URGENT_HITS > count.limit || isNetworkPaused);
     for (const peer of isNetworkPaused ? this.peers.values() : holders) {
       if (!(peer instanceof Peer) || !isStaying(peer.state)) continue;
-      const from = count.holders?.includes(peer) ? hit : BEFORE_ALL_HITS;
+      const from: Hit | undefined = count.holders?.includes(peer) ? hit : [count.usedAt, 0];
       // A link that is slower than the flow of new callers gets only some of them.
       if (from !== undefined && peer.unsent.size <= 2 * this.table.counts.size) peer.copy(count, from, isUrgent);
     }

@@ -19,7 +19,7 @@ export class SharedCounts {
     this.lastHitId = Number.parseInt(node.id.slice(-12), 16);
     this.replicas = new Replicas(node, name);
     const serve: RequestHandler = request =>
-      this.replicas.peerOf(request.from.id).serve(request, (call, age) => this.answer(call, age, request.from.id));
+      this.replicas.peerOf(request.from.id).serve(request, this.answer.bind(this));
     // A node that drains refuses requests for an advertised name, but a replica works until it leaves.
     this.replicas.internals.serveReserved(name, serve, { namespace: STATUS_NAMESPACE, listWhileDraining: true });
     this.replicas.internals.serveReserved(`${name}:sync`, serve, { namespace: STATUS_NAMESPACE, advertise: false });
@@ -32,18 +32,17 @@ export class SharedCounts {
   async count(key: string, ttl: number, limit: number, blockDuration: number): Promise<Verdict> {
     const { table } = this.replicas;
     const id = ++this.lastHitId;
-    const attempt: Attempt = [id, ttl, limit, blockDuration];
-    const startedAt = table.now;
-    if (blockDuration > 0 && (table.counts.get(key)?.blockEnd ?? 0) > startedAt) return this.decide(key, attempt)[0];
+    const arrivedAt = table.now;
+    const attempt: Attempt = [arrivedAt, id, ttl, limit, blockDuration];
+    if (blockDuration > 0 && (table.counts.get(key)?.blockEnd ?? 0) > arrivedAt) return this.decide(key, attempt)[0];
     const [[verdict, isContested], decider] = await this.ask(key, attempt, []);
-    const waitedMs = table.now - startedAt;
     // A decider that was late may have been given up on, even if this request is the first of its burst.
-    const isInDoubt = (isContested || waitedMs > MAX_WAIT_MS / 2) && verdict.totalHits + URGENT_HITS > limit;
-    if (verdict.isBlocked || !isInDoubt) return verdict;
+    const isInDoubt = isContested || table.now - arrivedAt > MAX_WAIT_MS / 2;
+    if (verdict.isBlocked || !isInDoubt || verdict.totalHits + URGENT_HITS <= limit) return verdict;
     // The first holder never confirms. Two replicas that confirm for each other could refuse everything.
     const passed = [decider, this.replicas.holdersOf(key)[0]?.id ?? decider];
     // Without a block, because one that later requests have caused may arrive there before this hit.
-    const [[confirmation]] = await this.ask(key, [id, ttl - waitedMs, limit, 0], passed);
+    const [[confirmation]] = await this.ask(key, [arrivedAt, id, ttl, limit, 0], passed);
     return confirmation.isBlocked ? confirmation : verdict;
   }
 
@@ -81,7 +80,7 @@ export class SharedCounts {
     return [this.decide(key, attempt), node.id];
   }
 
-  private async answer(call: Call, age: number, from: NodeId): Promise<Answer> {
+  private async answer(call: Call, age: number, shift: number, from: NodeId): Promise<Answer> {
     const { replicas } = this;
     if (call[0] === 'reset') replicas.table.update(call[1], count => count.clear());
     if (call[0] === 'rejoin') {
@@ -91,23 +90,21 @@ export class SharedCounts {
     if (call[0] !== 'count') return true;
     // If its sender still waits, it asks again.
     if (age === Infinity) return replicas.node.id;
-    const [, key, [id, ttl, ...rest], skipped] = call;
+    const [, key, [arrivedAt, ...rest], skipped] = call;
     // A `rejoin` may follow this call in the socket. The copy would then have decided meanwhile.
     if (age > MAX_WAIT_MS / 2) await replicas.internals.whenInputHandled(true);
     if (replicas.takeover !== undefined) await replicas.takeover;
-    // A hit that a pause has held up expires as it would have.
-    return replicas.deciderOf(key, skipped)?.id ?? this.decide(key, [id, ttl - Math.max(age, 0), ...rest], from);
+    return replicas.deciderOf(key, skipped)?.id ?? this.decide(key, [arrivedAt + shift, ...rest], from, age);
   }
 
-  private decide(key: string, attempt: Attempt, asker?: NodeId): Ruling {
-    const { table } = this.replicas;
+  private decide(key: string, attempt: Attempt, asker?: NodeId, age = 0): Ruling {
+    const { table, peers } = this.replicas;
     const usedAt = table.counts.get(key)?.usedAt ?? -Infinity;
-    return table.update(key, (count, now) => {
-      const [verdict, hit] = count.decide(attempt, now);
-      if (hit !== undefined) this.replicas.share(count, hit);
-      // The reply carries the block without its hits, so that the asker refuses this caller by itself.
-      if (count.blockEnd > 0 && asker !== undefined) this.replicas.peers.get(asker)?.copy(count, AFTER_ALL_HITS);
-      return [verdict, now - usedAt < MAX_WAIT_MS || now < this.avoidedUntil];
-    });
+    const [verdict, hit] = table.update(key, (count, now) => count.decide(attempt, now, age), attempt[0]);
+    const count = table.counts.get(key)!;
+    if (hit !== undefined) this.replicas.share(count, hit);
+    // The reply carries the block without its hits, so that the asker refuses this caller by itself.
+    if (count.blockEnd > 0 && asker !== undefined) peers.get(asker)?.copy(count, AFTER_ALL_HITS);
+    return [verdict, count.usedAt - usedAt < MAX_WAIT_MS || count.usedAt < this.avoidedUntil];
   }
 }

@@ -399,3 +399,27 @@ it.each([
   await sendFourPerSecond(10, [0, 1]);
   expect(admitted).toBe(60);
 });
+
+it.each([
+  ['200 ms', false],
+  ['longer than their ttl, on a starved host,', true],
+])('requests that wait %s for two frozen replicas block no caller who keeps the limit', async (_, isStarved) => {
+  const replicas = await ThrottledReplicas.start(3);
+  const { network, instances } = replicas;
+  const frozenAt = network.now() + 1_300;
+  network.schedule(frozenAt, () => instances.slice(0, 2).forEach(instance => instance.freeze(1_500)));
+  if (isStarved) for (let ms = 0; ms < 1_500; ms += 10) network.schedule(frozenAt + ms, () => instances[2].freeze(9.9));
+  const hits = [];
+  for (let i = 0; i < 76; i++) {
+    hits.push(...callers('caller', 6).map(caller => replicas.hit(2, caller, { ttl: 1_000, limit: 20 })));
+    await network.run(1_000 / 19);
+  }
+  const verdicts = await replicas.outcome(Promise.all(hits));
+  expect(verdicts.filter(({ isBlocked }) => isBlocked).length).toBe(0);
+});
+
+it.each([150, 1_000])('a burst that waits for two frozen replicas gets the limit of a ttl of %d ms', async ttl => {
+  const replicas = await ThrottledReplicas.start(3);
+  for (const frozen of replicas.instances.slice(0, 2)) frozen.stall();
+  expect(await replicas.burst(30, [2], callers('caller', 6), { ttl, blockDuration: 0 })).toEqual(each(10, 6));
+});
