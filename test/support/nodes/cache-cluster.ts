@@ -42,6 +42,11 @@ export async function readThrough(keyv, key, load) {
   const hit = await keyv.getRaw(key);
   if (hit !== undefined) return hit.value;
   const value = await load();
-  await keyv.set(key, value);
+  await fill(keyv, key, value);
   return value;
+}
+
+/** Like `wrap()`, `readThrough()` stores through a second function. That shows the store which late `set()` is a fill. */
+async function fill(keyv, key, value) {
+  await keyv.set(key, value);
 }
