@@ -1,7 +1,7 @@
 import type { GwyhNode, IncomingRequest, NodeId } from '../../index.js';
 import { hashOf } from '../../runtime/internal.js';
 import { STATUS_NAMESPACE } from '../../shared/index.js';
-import { type Attempt, type Count, type Hit, isBefore, type Update, type Verdict } from './count.js';
+import { type Attempt, type Count, type Hit, isBefore, TIMEOUT_MS, type Update, type Verdict } from './count.js';
 import type { CountTable } from './count-table.js';
 
 /** How long a request waits for a replica, ms. */
@@ -21,9 +21,6 @@ const COPY_DELAY_MS = 100;
 
 /** A replica that has been silent for this many of those delays may be far away, and is probed only once in as many. */
 const ROUNDS_PER_PROBE = 10;
-
-/** A replica that does not answer for this long loses its keys, ms. */
-export const TIMEOUT_MS = 2_000;
 
 /** A message holds about this many characters of updates, and as many of calls. */
 const PAGE_LENGTH = 16_384;

@@ -1,7 +1,7 @@
 import type { GwyhNode, NodeId, RequestHandler } from '../../index.js';
 import { STATUS_NAMESPACE } from '../../shared/index.js';
-import { AFTER_ALL_HITS, type Attempt, type Verdict } from './count.js';
-import { type Answer, type Call, MAX_WAIT_MS, type Ruling, sleep, TIMEOUT_MS } from './peer.js';
+import { AFTER_ALL_HITS, type Attempt, TIMEOUT_MS, type Verdict } from './count.js';
+import { type Answer, type Call, MAX_WAIT_MS, type Ruling, sleep } from './peer.js';
 import { COPIES, Replicas, URGENT_HITS } from './replicas.js';
 
 /** Replicas whose views differ pass a request on at most this often. The pauses in between add up to about 100 ms. */
