@@ -423,3 +423,17 @@ it.each([150, 1_000])('a burst that waits for two frozen replicas gets the limit
   for (const frozen of replicas.instances.slice(0, 2)) frozen.stall();
   expect(await replicas.burst(30, [2], callers('caller', 6), { ttl, blockDuration: 0 })).toEqual(each(10, 6));
 });
+
+it('a flood gets no more than the limit from a replica whose event loop is busy', async () => {
+  const replicas = await ThrottledReplicas.start(3);
+  const throttler = { ttl: 1_000, limit: 5, blockDuration: 0 };
+  const turns = [];
+  // Three turns take a little over the ttl. The requests of each wait for its end.
+  for (let turn = 0; turn < 12; turn++) {
+    replicas.instances[0].freeze(340);
+    turns.push(callers('caller', 6).flatMap(caller => [1, 2, 3, 4, 5].map(() => replicas.hit(0, caller, throttler))));
+    await replicas.network.run(345);
+  }
+  const verdicts = await replicas.outcome(Promise.all(turns.flat()));
+  expect(verdicts.filter(({ isBlocked }) => !isBlocked).length).toBe(6 * 4 * 5);
+});
