@@ -4,6 +4,7 @@ import { ExecutionContextHost } from '@nestjs/core/helpers/execution-context-hos
 import { ThrottlerException, ThrottlerGuard, ThrottlerStorageService } from '@nestjs/throttler';
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Count } from '../../../lib/adapters/throttler/count.js';
 import { GwyhThrottlerStorage } from '../../../lib/adapters/throttler/index.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
@@ -224,4 +225,12 @@ it('names invalid arguments', async () => {
   await expect(new GwyhThrottlerStorage(new GwyhNode()).reset()).rejects.toThrow('"generateKey"');
   expect(() => new GwyhThrottlerStorage()).toThrow('pass a GwyhNode');
   expect(() => new GwyhThrottlerStorage(new GwyhNode(), { maxBytes: 'lots' })).toThrow('"maxBytes" cannot be');
+});
+
+it('a copy does not confirm a hit that it has heard of after the limit was reached', () => {
+  const copy = new Count('ann');
+  copy.decide([0, 1, 60_000, 1, 0], 0, 0);
+  copy.merge(['ann', 1, 60_000, 0, [[60_000, 2]]], 0, 0);
+  const [confirmation] = copy.decide([0, 2, 60_000, 1, 0], 0, 0);
+  expect(confirmation).toMatchObject({ totalHits: 2, isBlocked: true });
 });
