@@ -41,7 +41,7 @@ export class Peer {
   private readonly queue = new Map<string, QueuedRow>();
   private pagesInFlight = 0;
   private isReminding = false;
-  /** How far this node's clock is ahead of the replica's, judging by its quickest recent page. */
+  /** How far this node's clock is ahead of the replica's, judging by its quickest recent message. */
   private offset = { ms: Infinity, at: 0 };
 
   constructor(

@@ -22,11 +22,12 @@ export interface SyncScope {
 
 interface Question extends SyncScope {
   readonly hasCopy: boolean;
+  /** On its sender's clock. Without it, a first page that a pause has held up would seem new. */
+  readonly sentAt: number;
 }
 
 /** The first reply. Pages follow. */
-interface Greeting {
-  readonly hasCopy: boolean;
+interface Greeting extends Pick<Question, 'hasCopy' | 'sentAt'> {
   readonly time: number;
   readonly floor: number;
   /** The time since a replica was last reported down. */
@@ -92,16 +93,16 @@ export class Sync {
 
   private askOnce(member: MemberId, scope: SyncScope, exchange: Exchange): Promise<StreamEnd> {
     let isGreeted = false;
-    const question: Question = { ...scope, hasCopy: this.hasCopy };
+    const question: Question = { ...scope, hasCopy: this.hasCopy, sentAt: this.node.clock.now() };
     return this.replicas.stream(member, encodePacket(question), reply => {
       exchange.replies++;
       if (isGreeted) return this.replicas.receive(reply, member);
       isGreeted = true;
-      const { hasCopy, time, floor, sinceLossMs, peers } = decodePacket<Greeting>(reply).message;
+      const { hasCopy, sentAt, time, floor, sinceLossMs, peers } = decodePacket<Greeting>(reply).message;
       this.rows.table.clock.observe(time);
       this.rows.table.floor = Math.max(this.rows.table.floor, floor);
       this.replicas.lostAt = Math.max(this.replicas.lostAt, this.node.clock.now() - sinceLossMs);
-      this.admit(member, hasCopy);
+      this.admit(member, hasCopy).toOwnClock(sentAt);
       for (const other of peers) if (!this.replicas.peers.has(other)) this.meet(other);
     });
   }
@@ -118,21 +119,21 @@ export class Sync {
   }
 
   private async serve(request: IncomingRequest): Promise<void> {
-    const { hasCopy, maxAgeMs = 0, writer, withValues } = decodePacket<Question>(request.payload).message;
-    const member = request.from.id;
-    const peer = this.admit(member, hasCopy);
+    const { hasCopy, sentAt, maxAgeMs = 0, writer, withValues } = decodePacket<Question>(request.payload).message;
+    const peer = this.admit(request.from.id, hasCopy);
     const { behindSince } = peer;
     // Changes are pushed again from here on, so the listing leaves no gap.
     peer.behindSince = Infinity;
     if (maxAgeMs > 0 && writer === undefined) peer.recoverFromPause();
-    const askedSince = this.node.clock.now() - maxAgeMs;
+    peer.toOwnClock(sentAt);
+    const now = this.node.clock.now();
     const isWanted = (row: Row): boolean =>
       row.since.at >= behindSince ||
-      (maxAgeMs > 0 && row.since.at >= askedSince && (writer ?? row.writer) === row.writer);
+      (maxAgeMs > 0 && row.since.at >= now - maxAgeMs && (writer ?? row.writer) === row.writer);
     const peers = this.replicas.responsive.map(({ id }) => id);
     const { clock, floor } = this.rows.table;
-    const sinceLossMs = this.node.clock.now() - this.replicas.lostAt;
-    const greeting: Greeting = { hasCopy: this.hasCopy, time: clock.last, floor, sinceLossMs, peers };
+    const sinceLossMs = now - this.replicas.lostAt;
+    const greeting: Greeting = { hasCopy: this.hasCopy, sentAt: now, time: clock.last, floor, sinceLossMs, peers };
     request.write(encodePacket(greeting));
     if (behindSince !== Infinity || maxAgeMs > 0) await this.list(request, isWanted, withValues);
     if (request.isCancelled && behindSince !== Infinity) peer.fallBehind(behindSince);

@@ -61,6 +61,15 @@ it('a value that waits in a paused replica does not outlive its TTL', async () =
   expect(await readAll(replicas, 'changed')).toEqual([undefined, undefined, undefined]);
 });
 
+it("a writer's first value does not outlive its TTL in a paused replica either", async () => {
+  const cluster = createStoreCluster();
+  const replicas = await cluster.startReplicas(2);
+  replicas[1].freeze(500);
+  await replicas[0].call(cache => cache.set('k', 'brief', 100));
+  await cluster.network.run(1);
+  expect(await readAll(replicas, 'k')).toEqual([undefined, undefined]);
+});
+
 it('a write that reached only one replica before its writer died reaches all', async () => {
   const { cluster, replicas, network } = await start();
   const [writer, reached, other] = replicas;
