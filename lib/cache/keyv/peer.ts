@@ -65,7 +65,7 @@ export class Peer {
     if (!this.isReminding) void this.remind();
   }
 
-  /** Without this, a value that was held up by a pause would get its whole TTL again. */
+  /** Also refines the offset. Without that, a value that was held up by a pause would get its whole TTL again. */
   toOwnClock(sentAt: number): number {
     const now = this.node.clock.now();
     this.offset = { ms: Math.min(now - sentAt, this.offset.ms + (now - this.offset.at) * MAX_DRIFT), at: now };
