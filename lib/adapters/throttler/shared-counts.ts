@@ -7,6 +7,8 @@ import { COPIES, Replicas, URGENT_HITS } from './replicas.js';
 /** Replicas whose views differ pass a request on at most this often. The pauses in between add up to about 100 ms. */
 const MAX_REDIRECTS = 8;
 
+const endOfTurn = ({ clock }: GwyhNode): Promise<void> => new Promise(resolve => clock.endOfTurn(resolve));
+
 /** Has each request counted by the replica that decides for its key, and decides for this replica's keys. */
 export class SharedCounts {
   readonly replicas: Replicas;
@@ -30,7 +32,7 @@ export class SharedCounts {
    * hits of a burst. All of them then pass one replica, whichever of the two stalls.
    */
   async count(key: string, ttl: number, limit: number, blockDuration: number): Promise<Verdict> {
-    const { table } = this.replicas;
+    const { node, internals, table, peers } = this.replicas;
     const id = ++this.lastHitId;
     const arrivedAt = table.now;
     const attempt: Attempt = [arrivedAt, id, ttl, limit, blockDuration];
@@ -38,7 +40,10 @@ export class SharedCounts {
     const [[verdict, isContested], decider] = await this.ask(key, attempt, []);
     // A decider that was late may have been given up on, even if this request is the first of its burst.
     const isInDoubt = isContested || table.now - arrivedAt > MAX_WAIT_MS / 2;
-    if (verdict.isBlocked || !isInDoubt || verdict.totalHits + URGENT_HITS <= limit) return verdict;
+    if (verdict.totalHits + URGENT_HITS <= limit) return verdict;
+    // The copy must leave before the response does, because a crash may follow at once.
+    if (decider === node.id && peers.size > 0) await internals.unlessPaused(endOfTurn(node));
+    if (verdict.isBlocked || !isInDoubt) return verdict;
     // The first holder never confirms. Two replicas that confirm for each other could refuse everything.
     const passed = [decider, this.replicas.holdersOf(key)[0]?.id ?? decider];
     // Without a block, because one that later requests have caused may arrive there before this hit.
@@ -72,10 +77,8 @@ export class SharedCounts {
       if (answer === undefined) failed = [...failed.filter(id => replicas.peers.get(id)?.isSilent !== false), peer.id];
       // Two replicas point at each other while the message that hands the key over is late.
       await (i === 0 ? replicas.takeover : internals.unlessPaused(sleep(node, 3 * i)).then(() => replicas.takeover));
-      peer =
-        answer && answer !== node.id
-          ? replicas.peerOf(answer as NodeId)
-          : replicas.deciderOf(key, [...passed, ...failed]);
+      const isRedirect = typeof answer === 'string' && answer !== node.id;
+      peer = isRedirect ? replicas.peerOf(answer) : replicas.deciderOf(key, [...passed, ...failed]);
     }
     return [this.decide(key, attempt), node.id];
   }

@@ -47,6 +47,20 @@ describe.each(SOCKETS)('on %s', (_, offloads) => {
       expect(totals).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
     }
   });
+
+  it('has sent a hit to another replica when it admits the request, since a crash may follow', async () => {
+    const cluster = createCluster(offloads);
+    const [storage] = [await cluster.add(), await cluster.add()].map(node => new GwyhThrottlerStorage(node));
+    await cluster.ready();
+    await storage.onApplicationBootstrap();
+
+    for (let caller = 0; caller < 20; caller++) {
+      await pause(20);
+      const sentBefore = cluster.nodes[0].metrics().datagramsSent;
+      await hit(storage, `caller ${caller}`);
+      expect(cluster.nodes[0].metrics().datagramsSent).toBeGreaterThan(sentBefore);
+    }
+  });
 });
 
 testBursts(3);
