@@ -10,13 +10,16 @@ const MAX_MISSES = 10_000;
 const MAX_MISSES_PER_HANDLER = 100_000;
 const MAX_STRAYS_PER_KEY = 100;
 
+/** A load takes no floor, and is dated back by this many µs, so that it loses against state that has not seen it. */
+const BACKDATING = 60_000_000;
+
 /** A read that has found nothing, and whose `set()` has not come yet. */
 export interface Miss {
   readonly owner: Misses;
   readonly id: string;
   readonly reader: Reader;
   since: Moment;
-  /** The version clock at that time, and the key's stamp. The table may forget that before the `set()`. */
+  /** The turn for a load, and the key's stamp. The table may forget that before the `set()`. */
   turn: number;
   floor: number;
   /** The flow's miss before it. */
@@ -76,7 +79,7 @@ export class Misses {
       owner: this,
       id,
       reader,
-      ...this.now(id),
+      ...this.now(id, reader),
       previous,
       depth: (previous?.depth ?? 0) + 1,
       depths: isInHandler ? undefined : (previous?.depths ?? new Map()),
@@ -95,7 +98,7 @@ export class Misses {
 
   /** Call when a read that has waited turns out to miss. It has seen the changes until then. */
   confirm(miss: Miss): void {
-    Object.assign(miss, this.now(miss.id));
+    Object.assign(miss, this.now(miss.id, miss.reader));
   }
 
   /** Closes the miss that a `set()` fills. Undefined if that is a plain write. */
@@ -120,9 +123,11 @@ export class Misses {
     closeUnlessLoading([...openMissesOfFlow(id), ...selectCallersOwn(strays)]);
   }
 
-  private now(id: string): Pick<Miss, 'since' | 'turn' | 'floor'> {
-    const floor = Math.max(this.table.floor, this.table.peek(id)?.stamp ?? 0);
-    return { since: momentOf(this.clock), turn: this.table.clock.tick(), floor };
+  private now(id: string, reader: Reader): Pick<Miss, 'since' | 'turn' | 'floor'> {
+    const held = this.table.peek(id) ?? { stamp: 0, turn: 0 };
+    const turn = Math.max(this.table.clock.tick() - BACKDATING, Math.floor(held.turn) + 1);
+    const floor = reader === 'application' ? Math.max(this.table.floor, held.stamp) : held.stamp;
+    return { since: momentOf(this.clock), turn, floor };
   }
 
   private straysOf(id: string): Miss[] {

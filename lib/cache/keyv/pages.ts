@@ -3,7 +3,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
 import { nextSequence } from '../base/moment.js';
 import { decodePacket, encodePacket } from '../base/packet.js';
-import type { Row, StoredValue } from './row.js';
+import type { Row, StoredValue, Version } from './row.js';
 
 /** Takes a few milliseconds to write or read. */
 const PAGE_BYTES = 65_536;
@@ -11,7 +11,7 @@ const PAGE_BYTES = 65_536;
 /** The most that a row's fields take beside its key and value. */
 const FIELD_BYTES = 600;
 
-type SharedFields = Pick<Row, 'id' | 'key' | 'tags' | 'kind' | 'stamp' | 'turn' | 'writer' | 'digest' | 'holder'>;
+type SharedFields = Version & Pick<Row, 'id' | 'key' | 'tags' | 'kind' | 'digest' | 'holder' | 'loadFormat'>;
 
 /** Its times are in ms from the page's `sentAt`, so the replicas' clocks need not agree. The bodies follow the rows. */
 type SentRow = [fields: SharedFields, ageMs: number, ttlMs: number, recheckMs: number, value: StoredValue | null];
@@ -35,7 +35,7 @@ export class PageWriter {
   encode(): Uint8Array {
     const sentAt = this.node.clock.now();
     const rows = this.rows.map(({ id, key, tags, kind, stamp, turn, writer, digest, holder, ...row }): SentRow => {
-      const fields = { id, key, tags, kind, stamp, turn, writer, digest, holder };
+      const fields = { id, key, tags, kind, stamp, turn, writer, digest, holder, loadFormat: row.loadFormat };
       const value = row.value ? { ...row.value, body: undefined as never } : null;
       return [fields, sentAt - row.since.at, row.expiresAt - Date.now(), (row.recheckAt ?? Infinity) - sentAt, value];
     });

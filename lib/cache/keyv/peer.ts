@@ -15,6 +15,10 @@ const WAIT_STEPS = 4;
 /** Further rows wait, and then share pages. */
 const MAX_PAGES_IN_FLIGHT = 8;
 
+/** A replica that lacks a load only repeats it. So a load waits no longer, ms, except behind this many rows. */
+const LOAD_WAIT_MS = 10;
+const MAX_BACKLOG = 256;
+
 /** The share by which a replica's clock may run slower than this one. */
 const MAX_DRIFT = 0.001;
 
@@ -41,6 +45,8 @@ export class Peer {
   private readonly queue = new Map<string, QueuedRow>();
   private pagesInFlight = 0;
   private isReminding = false;
+  /** Whether its last answer has taken longer than a load waits. */
+  private isSlow = false;
   /** How far this node's clock is ahead of the replica's, judging by its quickest recent message. */
   private offset = { ms: Infinity, at: 0 };
 
@@ -51,12 +57,17 @@ export class Peer {
   ) {}
 
   /** Resolves when the replica has the row, or is silent. The time behind this node's own backlog is no silence. */
-  send(row: Row): Promise<void> | undefined {
+  send(row: Row): Promise<unknown> | undefined {
     if (this.isSilent && this.behindSince !== Infinity) return void this.fallBehind(row.since.at);
     const queued = this.queue.getOrInsertComputed(row.id, () => ({ row, arrival: Promise.withResolvers() }));
     queued.row = row;
     this.sendQueued();
-    return queued.arrival.promise;
+    if (this.isSilent) return undefined;
+    if (row.loadFormat === undefined || this.queue.size > MAX_BACKLOG) return queued.arrival.promise;
+    if (this.isSlow) return undefined;
+    return endsWithin(this.node, LOAD_WAIT_MS, queued.arrival.promise).then(isPrompt => {
+      this.isSlow ||= !isPrompt;
+    });
   }
 
   /** Has the replica ask for the rows from this time on. */
@@ -78,8 +89,8 @@ export class Peer {
     this.offset = { ms: Infinity, at: 0 };
   }
 
-  private sendQueued(): void {
-    while (this.queue.size > 0 && this.pagesInFlight < MAX_PAGES_IN_FLIGHT) {
+  sendQueued(maxPagesInFlight = MAX_PAGES_IN_FLIGHT): void {
+    while (this.queue.size > 0 && this.pagesInFlight < maxPagesInFlight) {
       const page = new PageWriter(this.node);
       const arrivals: QueuedRow['arrival'][] = [];
       for (const [id, { row, arrival }] of this.queue) {
@@ -131,6 +142,7 @@ export class Peer {
     const sentAt = clock.now();
     try {
       await this.link.request('push', this.id, payload);
+      this.isSlow = clock.now() - sentAt > LOAD_WAIT_MS;
       if (clock.now() - sentAt < SILENCE_MS && this.queue.size === 0) this.isSilent = false;
       return true;
     } catch {

@@ -74,15 +74,11 @@ export class ReplicaSet implements PeerLink {
     return replaced?.value !== undefined && isLive(replaced) && !this.isResponsive(holder) ? replaced : undefined;
   }
 
-  /** Resolves when each replica has the row, or is silent. Undefined if there is none to wait for. */
+  /** Resolves when no replica is worth a longer wait for the row. Undefined if there is none to wait for. */
   send(row: Row): Promise<unknown> | undefined {
     const sent = this.asPushed(row);
-    const arrivals: Promise<void>[] = [];
-    for (const peer of this.peers.values()) {
-      const arrival = peer.send(sent);
-      if (arrival !== undefined && !peer.isSilent) arrivals.push(arrival);
-    }
-    return arrivals.length === 0 ? undefined : Promise.all(arrivals);
+    const arrivals = [...this.peers.values()].flatMap(peer => peer.send(sent) ?? []);
+    return arrivals.length === 0 ? undefined : cacheInternalsOf(this.node).unlessPaused(Promise.all(arrivals));
   }
 
   /** Leaves out a loaded value that is too large to send unasked. */

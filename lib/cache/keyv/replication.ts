@@ -6,7 +6,7 @@ import { awaitFirstCopy } from './first-copy.js';
 import { pause, RETRY_MS, SILENCE_MS } from './peer.js';
 import { REQUEST_TIMEOUT_MS, ReplicaSet, type Rows } from './replica-set.js';
 import { MAX_MEMORY_MS } from './row-table.js';
-import { compareVersions, type Row } from './row.js';
+import { compareVersions } from './row.js';
 import { type Exchange, Sync, type SyncScope } from './sync.js';
 
 const TICK_MS = 250;
@@ -51,6 +51,8 @@ export class Replication {
       this.forget(id);
     });
     this.internals.onLeave(id => this.forget(id));
+    // A script that warms the cache may close right after its last load.
+    this.internals.onEnd(() => this.replicas.peers.forEach(peer => peer.sendQueued(Infinity)));
     node.on('unready', () => node.isClosed && this.cancelTick?.());
     this.internals.whenStoreCopied = () => this.whenCurrent();
     if (node.isRunning) this.begin();
@@ -67,17 +69,7 @@ export class Replication {
     // A unit test expects no socket.
     if (!this.hasBegun && !this.internals.isOnlyCompiled?.()) this.begin();
     this.checkForPause();
-    return this.wait(this.catchingUp);
-  }
-
-  /** Resolves when the other replicas have the row. */
-  send(row: Row): Promise<unknown> | undefined {
-    return this.wait(this.replicas.send(row));
-  }
-
-  /** Gets a value that only other replicas have. */
-  fetch(row: Row): Promise<unknown> | undefined {
-    return this.wait(this.replicas.fetch(row));
+    return this.catchingUp && this.internals.unlessPaused(this.catchingUp);
   }
 
   /** Fetches the value of a row soon, unless it is on its way. Its holder may be the only one. */
@@ -161,10 +153,5 @@ export class Replication {
       if (fallback !== undefined) table.merge(fallback);
     }
     this.lacking.delete(id);
-  }
-
-  /** A test may await a call without running its virtual network. */
-  private wait(work: Promise<unknown> | undefined): Promise<unknown> | undefined {
-    return work && this.internals.unlessPaused(work);
   }
 }

@@ -155,11 +155,6 @@ export class RowTable {
     return shelves.flatMap(shelf => shelf.idsWithTag(tag).map(id => shelf.peek(id)!)).filter(isLive);
   }
 
-  *liveIds(): Generator<string> {
-    for (const shelf of [this.state, this.expendable])
-      for (const id of shelf.ids('key')) if (isLive(shelf.peek(id)!)) yield id;
-  }
-
   private put(row: Row): void {
     const now = Date.now();
     const shelf = row.kind === 'state' ? this.state : row.kind === 'loaded' ? this.expendable : this.tombstones;

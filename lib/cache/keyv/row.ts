@@ -51,6 +51,8 @@ export interface Row extends Version {
   readonly recheckAt?: number | undefined;
   /** The store of this process that has loaded it. */
   readonly loadedBy?: object | undefined;
+  /** Set for a load, which changes nothing at its source: the serialization of the replicas that can use it. */
+  readonly loadFormat?: string | undefined;
 }
 
 /** Positive if `a` is the newer one. */

@@ -8,7 +8,7 @@ import { parseId } from '../base/cache-name.js';
 import { BusClient } from '../bus/bus-client.js';
 import type { FlushReason } from '../bus/flush-log.js';
 import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
-import { isForeign } from '../values/deserialize.js';
+import { isForeign, ownFormat } from '../values/deserialize.js';
 import { beginFlow, Misses } from './misses.js';
 import { type ChangeKind, RecentChanges } from './recent-changes.js';
 import { REQUEST_TIMEOUT_MS, type Rows } from './replica-set.js';
@@ -20,7 +20,7 @@ import { digestOfValue, StoredValues } from './stored-values.js';
 /** How long a replica remembers that a value is on its way, if it never comes, ms. */
 const ANNOUNCED_MS = 12 * REQUEST_TIMEOUT_MS;
 
-const OTHER_RUNTIME = 'GwyhKeyvStore misses values, because only some replicas run on Bun. Use one runtime for all.';
+const OTHER_RUNTIME = 'GwyhKeyvStore misses what set() has stored, because only some replicas run on Bun.';
 
 const byNode = new WeakMap<object, SharedRows>();
 
@@ -86,15 +86,16 @@ export class SharedRows implements Subscriber, Rows {
     return { id, tags: [tag], kind, ...version, since: momentOf(this.node.clock), expiresAt: 0 };
   }
 
-  /** Applies a change of this replica. Resolves when the others have it. */
+  /** Applies a change of this replica. Unless it is a load, resolves when the others have it. */
   write(row: Row): Promise<unknown> | undefined {
     if (!this.merge(row, 'here')) return undefined;
     const offered = this.offer(row);
-    return offered && this.replication.send(offered);
+    return offered && this.replication.replicas.send(offered);
   }
 
   receive(row: Row): void {
-    if (row.value?.body && isForeign(row.value.body)) this.client.warn('GWYH_KEYV_VALUE_NOT_SHARED', OTHER_RUNTIME);
+    // Each runtime keeps its own loads.
+    if (row.loadFormat !== undefined && row.loadFormat !== ownFormat()) return this.table.clock.observe(row.turn);
     const held = this.table.peek(row.id);
     // A fetched value is as old as the row that has announced it.
     const since =
@@ -102,7 +103,7 @@ export class SharedRows implements Subscriber, Rows {
     const isStale = row.kind === 'loaded' && this.changes.isChangedByService(row.id, row.tags[0], row.since.at);
     const isLacking = row.kind === 'state' && row.value === undefined;
     const replaced = isLacking && held?.kind === 'state' ? (held.replaced ?? held) : undefined;
-    const merged = isStale ? asTombstone(row) : { ...row, since, replaced };
+    const merged = isStale ? asTombstone(row) : { ...row, value: this.readableValue(row, held), since, replaced };
     if (this.merge(merged, 'replica') && isLacking) this.replication.expectValue(row.id);
   }
 
@@ -151,13 +152,22 @@ export class SharedRows implements Subscriber, Rows {
   }
 
   ids(kind: 'key' | 'tag'): Iterable<string> {
-    return kind === 'key' ? this.table.liveIds() : [];
+    const rows = this.table.rows().filter(isLive);
+    return kind === 'key' ? rows.map(({ id }) => id) : [];
   }
 
   keysWithTag(tag: string): string[] {
     this.client.flushIfThawed();
     const rows = this.table.liveRows(tag).filter(row => this.isServable(row));
     return rows.flatMap(({ id, key }) => key ?? nameOf(tag, id) ?? []);
+  }
+
+  /** An equal value from another runtime leaves the one that is here, or their fills would keep evicting each other. */
+  private readableValue({ value, digest }: Row, held: Row | undefined): Row['value'] {
+    if (value?.body === undefined || !isForeign(value.body)) return value;
+    this.client.warn('GWYH_KEYV_VALUE_NOT_SHARED', OTHER_RUNTIME);
+    const earlier = held?.replaced ?? held;
+    return digest !== undefined && digest === earlier?.digest ? (earlier.value ?? value) : value;
   }
 
   private isServable(row: Row): boolean {

@@ -1,11 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { GwyhNode } from '../../runtime/index.js';
+import { cacheInternalsOf } from '../../runtime/internal.js';
 import type { KeyvSettings } from '../base/cache-options.js';
 import { idOf, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
 import { momentOf } from '../base/moment.js';
 import { findKeyFlaw, NameCheck } from '../base/name-check.js';
 import { collectKeys } from '../bus/key-listing.js';
 import type { UnstoredReason } from '../bus/uncached-log.js';
+import { ownFormat } from '../values/deserialize.js';
 import type { Fill, Miss } from './misses.js';
 import { maxRowBytes } from './pages.js';
 import { sizeOf } from './row-table.js';
@@ -115,7 +117,7 @@ export class StoreEntries {
     const { expiresAt } = entry;
     const row = { ...name, ...this.versionOf(id, fill), kind, value, digest, since, loadMs, expiresAt } as const;
     shared.client.uncached.recordStored(id, shared.counters.hits);
-    if (isLoad) await shared.write({ ...row, loadedBy: this, recheckAt: this.recheckAt(fill.miss, digest) });
+    if (isLoad) await shared.write({ ...row, ...this.marksOfLoad(fill.miss, digest) });
     else await this.publish(row, invalidation);
     return true;
   }
@@ -141,12 +143,12 @@ export class StoreEntries {
     await this.publish(shared.tombstone(tag, tag), { kind: 'tag', id: tag });
   }
 
-  /** Also yields the keys of other services, without an entry, so that a caller that deletes by prefix leaves no copy. */
+  /** Also yields the keys that only others hold, without an entry, so that a caller that deletes by prefix leaves no copy. */
   async *iterator(): AsyncGenerator<[fullKey: string, entry: Entry | undefined], void> {
     const { shared, path, tag } = this;
     await shared.replication.whenCurrent();
     const members = this.node.members().map(({ id }) => id);
-    const others = members.filter(id => !shared.replication.replicas.peers.has(id));
+    const others = members.filter(id => !shared.replication.replicas.peers.get(id)?.isSilent);
     const theirs = await collectKeys(this.node, tag, others);
     for (const key of new Set([...shared.keysWithTag(tag), ...theirs])) yield [key, await this.read(idOf(path, key))];
   }
@@ -177,7 +179,7 @@ export class StoreEntries {
       if (!isOwnChange) row = shared.find(id);
     }
     if (row !== undefined && row.value === undefined) {
-      await replication.fetch(row);
+      await cacheInternalsOf(this.node).unlessPaused(replication.replicas.fetch(row));
       row = shared.find(id);
     }
     // Missing invalidations are worth a short wait. After that, state is still better than none.
@@ -244,11 +246,12 @@ export class StoreEntries {
     return { stamp: table.lastStamp(id, this.tag, fill.miss.floor), turn, writer: this.node.id };
   }
 
-  private recheckAt(miss: Miss, digest: string | undefined): number {
+  private marksOfLoad(miss: Miss, digest: string | undefined): Pick<Row, 'loadedBy' | 'loadFormat' | 'recheckAt'> {
     const { lagMs, shared } = this;
-    if (lagMs === 0) return Infinity;
+    const marks = { loadedBy: this, loadFormat: ownFormat() };
+    if (lagMs === 0) return marks;
     const afterGap = shared.client.freshness.recheckAt(miss.since, lagMs);
-    return Math.min(afterGap, shared.changes.recheckAt(miss, this.tag, digest, lagMs));
+    return { ...marks, recheckAt: Math.min(afterGap, shared.changes.recheckAt(miss, this.tag, digest, lagMs)) };
   }
 
   /** Sends the row to the replicas, and the invalidation to all services. */

@@ -15,13 +15,13 @@ class CopyingDeserializer extends BaseDeserializer {
 }
 
 /** Bun and V8 cannot read each other's serialization. Only V8's begins with 0xff. */
-export const isForeign = (body: Uint8Array): boolean =>
-  'bun' in process.versions ? body[0] === 0xff : body[0] !== 0xff;
+export const ownFormat = (): 'bun' | 'v8' => (process.versions.bun === undefined ? 'v8' : 'bun');
+export const isForeign = (body: Uint8Array): boolean => (body[0] === 0xff ? 'v8' : 'bun') !== ownFormat();
 
 /** Unlike `v8.deserialize()`, it gives each buffer and typed array its own memory, and no view of other data. */
 export function deserialize(body: Uint8Array): unknown {
   // Bun has no deserializer class, and copies by itself.
-  if ('bun' in process.versions) return deserializeWithRuntime(body);
+  if (ownFormat() === 'bun') return deserializeWithRuntime(body);
   const deserializer = new CopyingDeserializer(body);
   deserializer.readHeader();
   return deserializer.readValue();

@@ -70,14 +70,13 @@ export class ValueCodec {
   }
 
   private runTrial(value: unknown, revive: ValueFunction | undefined): EncodedValue | Refusal {
-    const { classes } = this;
     let arrived: unknown;
     try {
-      const body = serialize(flatten(value, classes));
+      const body = serialize(flatten(value, this.classes));
       if (body.length > this.maxBytes) return TOO_LARGE;
-      arrived = applyRevive(rebuild(body, classes), revive);
-      const fingerprint = fingerprintOf(value, classes);
-      if (fingerprintOf(arrived, classes) === fingerprint) return { body, fingerprint };
+      arrived = applyRevive(rebuild(body, this.classes), revive);
+      const fingerprint = fingerprintOf(value, this.classes);
+      if (fingerprintOf(arrived, this.classes) === fingerprint) return { body, fingerprint };
     } catch {
       // The error's message may quote the value.
     }

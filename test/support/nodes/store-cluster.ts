@@ -75,7 +75,7 @@ export function createStoreCluster(seed = 1, conditions = { latencyMs: 0.5 }) {
     return network.now() - startedAt;
   }
 
-  return Object.assign(cluster, { startReplica, startReplicas, timed });
+  return Object.assign(cluster, { current, startReplica, startReplicas, timed });
 }
 
 /** What each instance reads for a key. */

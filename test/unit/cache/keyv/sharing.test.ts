@@ -72,6 +72,50 @@ it('a key is loaded once, and a large value travels only to the replicas that re
   expect([(await read(replicas[2], 100_000)).length, loads]).toEqual([100_000, 3]);
 });
 
+async function load(cache, count) {
+  for (let i = 0; i < count; i++) await cache.wrap(`${i}`, () => 'loaded');
+}
+
+async function startApart(options = {}) {
+  const cluster = createStoreCluster(1, { latencyMs: 100 });
+  const loader = await cluster.startReplica(options);
+  const [other] = await cluster.startReplicas(1);
+  return { cluster, loader, other };
+}
+
+describe('a load that is on its way to a distant replica', () => {
+  it('delays its caller only behind a backlog', async () => {
+    const { cluster, loader } = await startApart();
+    expect(await cluster.timed(() => loader.call(cache => load(cache, 100)))).toBeLessThan(100);
+    expect(await cluster.timed(() => loader.call(cache => load(cache, 1_000)))).toBeGreaterThan(200);
+  });
+
+  it.each([
+    ['del()', cache => cache.del('0'), undefined],
+    ['set()', cache => cache.set('0', 'set'), 'set'],
+    ['set() after a miss', async cache => (await cache.get('0')) ?? cache.set('0', 'set'), 'set'],
+  ])('loses against a %s there, whose clock is behind', async (_name, write, expected) => {
+    const { cluster, loader, other } = await startApart({ skewMs: 8_000 });
+    await loader.call(cache => load(cache, 1));
+    await other.call(write);
+    await cluster.network.run(1_000);
+    expect(await readAll([loader, other], '0')).toEqual([expected, expected]);
+  });
+
+  it('is listed there', async () => {
+    const { loader, other } = await startApart();
+    await loader.call(cache => load(cache, 1));
+    expect(await other.call(() => Array.fromAsync(other.store.iterator(), ([key]) => key))).toEqual(['0']);
+  });
+
+  it('arrives if its replica closes at once', async () => {
+    const { cluster, loader, other } = await startApart();
+    await loader.call(cache => load(cache, 100).then(() => loader.node.close()));
+    await cluster.network.run(1_000);
+    expect(await readAll([other], '99')).toEqual(['loaded']);
+  });
+});
+
 async function start() {
   const cluster = createStoreCluster();
   const shops = await cluster.startReplicas(2);

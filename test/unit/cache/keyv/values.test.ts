@@ -1,5 +1,6 @@
+import { syncBuiltinESMExports } from 'node:module';
 import { setImmediate } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
+import v8, { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Exclude, Expose, instanceToPlain, Transform } from 'class-transformer';
 import { expect, it, onTestFinished } from 'vitest';
@@ -56,12 +57,46 @@ it('a replica misses a class that it does not know, and state with it draws a wa
   expect(await read()).toStrictEqual(Array(2).fill({ account: new Account() }));
 });
 
-it('a replica on Bun warns when values from Node.js arrive', async () => {
-  const { cluster, set } = await start();
-  process.versions.bun = '1.5.0';
-  onTestFinished(() => void delete process.versions.bun);
-  for (const value of [1, 2]) await set(value);
-  expect(cluster.warnings).toEqual([expect.stringMatching(/GWYH_KEYV_VALUE_NOT_SHARED/)]);
+/** The second replica runs on Bun, whose serialization begins with another byte. */
+async function startOnTwoRuntimes() {
+  const { cluster, replicas, read } = await start();
+  const { serialize, deserialize } = v8;
+  const isBun = () => cluster.current() === replicas[1];
+  Object.defineProperty(process.versions, 'bun', { configurable: true, get: () => (isBun() ? '1.5.0' : undefined) });
+  v8.serialize = value => (isBun() ? Buffer.concat([Buffer.of(14), serialize(value)]) : serialize(value));
+  v8.deserialize = body => deserialize(body.subarray(1));
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    delete process.versions.bun;
+    Object.assign(v8, { serialize, deserialize });
+    syncBuiltinESMExports();
+  });
+  async function takeTurns(request) {
+    for (const replica of [...replicas, ...replicas, ...replicas]) {
+      await replica.call(request);
+      await cluster.network.run(50);
+    }
+  }
+  return { cluster, replicas, read, takeTurns };
+}
+
+it.each([10, 100_000])('Bun and Node.js each load a value of %i bytes once, until it is deleted', async size => {
+  const { cluster, replicas, read, takeTurns } = await startOnTwoRuntimes();
+  let loads = 0;
+  await takeTurns(cache => cache.wrap('k', () => [loads++, 'x'.repeat(size)]));
+  expect([loads, cluster.warnings]).toEqual([2, []]);
+  await replicas[1].call(cache => cache.del('k'));
+  expect(await read()).toEqual([undefined, undefined]);
+});
+
+it('Bun and Node.js keep state that is equal, and miss what the other has changed', async () => {
+  const { cluster, replicas, read, takeTurns } = await startOnTwoRuntimes();
+  let loads = 0;
+  await takeTurns(async cache => (await cache.get('k')) ?? (loads++, cache.set('k', { v: 1 })));
+  expect(loads).toBe(2);
+  await replicas[1].call(cache => cache.set('k', { v: 2 }));
+  expect(await read()).toEqual([undefined, { v: 2 }]);
+  expect(cluster.warnings).toEqual(Array(2).fill(expect.stringMatching(/GWYH_KEYV_VALUE_NOT_SHARED/)));
 });
 
 const classNamed = (name: string) =>
