@@ -1,6 +1,7 @@
 /** A replica of a Nest service with the shared store, a rate limit, the cache and an event handler. */
 import 'reflect-metadata';
-import { getHeapCodeStatistics, writeHeapSnapshot } from 'node:v8';
+import { json } from 'node:stream/consumers';
+import { getHeapSnapshot, writeHeapSnapshot } from 'node:v8';
 import { type Cache, CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Body, Controller, Delete, Get, Inject, Module, Param, Put, UseGuards } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -16,6 +17,12 @@ export interface ServiceOptions {
   readonly seedPorts: readonly number[];
   readonly ttlMs: number;
   readonly limit: number;
+}
+
+/** Each node is a run of numbers, one for each field. */
+interface HeapSnapshot {
+  readonly snapshot: { readonly meta: { readonly node_fields: string[]; readonly node_types: string[][] } };
+  readonly nodes: number[];
 }
 
 @Controller()
@@ -97,12 +104,17 @@ const commands = {
     return app.getUrl();
   },
 
-  /** What survives a collection, in bytes, without the code that V8 compiles for each rare path. Needs `--expose-gc`. */
+  /** What survives a collection, in bytes, without the code that V8 compiles for each rare path. */
   async retainedBytes(): Promise<number> {
-    await gc!({ type: 'major', execution: 'async', flavor: 'last-resort' });
-    const { heapUsed, arrayBuffers } = process.memoryUsage();
-    const code = getHeapCodeStatistics();
-    return heapUsed + arrayBuffers - code.code_and_metadata_size - code.bytecode_and_metadata_size;
+    const { snapshot, nodes } = (await json(getHeapSnapshot())) as HeapSnapshot;
+    const { node_fields: fields, node_types: types } = snapshot.meta;
+    const [type, size] = [fields.indexOf('type'), fields.indexOf('self_size')];
+    const code = types[type]!.indexOf('code');
+    let bytes = 0;
+    for (let node = 0; node < nodes.length; node += fields.length) {
+      if (nodes[node + type] !== code) bytes += nodes[node + size]!;
+    }
+    return bytes;
   },
 
   writeHeapSnapshot,

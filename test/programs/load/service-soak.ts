@@ -88,7 +88,7 @@ class ServiceSoak {
   }
 
   private async start(place: number): Promise<void> {
-    const worker = Worker.start<ServiceHost>(SERVICE_HOST, ['env', 'NODE_OPTIONS=--expose-gc']);
+    const worker = Worker.start<ServiceHost>(SERVICE_HOST);
     const options = { port: this.ports[place]!, seedPorts: this.ports.slice(0, 2), ttlMs: TTL_MS, limit: LIMIT };
     this.replicas[place] = { worker, url: await worker.ask('start', options), requests: new Set() };
     this.serving.add(this.replicas[place]);
