@@ -156,11 +156,12 @@ class ServiceSoak {
   private async exhaustLimit(): Promise<void> {
     const path = `limited/${++this.lastId}`;
     const startedAt = monotonicMs();
-    let admitted = 0;
-    for (let i = 0; i < LIMIT + 2; i++) admitted += Number((await this.request('GET', path))?.status === 200);
+    const replies = [];
+    for (let i = 0; i < LIMIT + 2; i++) replies.push(await this.request('GET', path));
+    const admitted = replies.filter(reply => reply?.status === 200).length;
     if (admitted === LIMIT || (admitted > LIMIT && startedAt < this.reconnectedAt)) return;
     this.counts.wrongLimits++;
-    this.tell(`${path} has admitted ${admitted} requests`);
+    this.tell(`${path} has admitted ${admitted} requests: ${replies.map(reply => reply?.summary).join('; ')}`);
   }
 
   private async browse(): Promise<void> {
@@ -175,7 +176,10 @@ class ServiceSoak {
     const init = { method, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
     const reply = fetch(`${replica.url}/${path}`, init).then(async response => {
       if (!response.ok && response.status !== 429) throw new Error(`Status ${response.status}`);
-      return { status: response.status, body: await response.text() };
+      const remaining = response.headers.get('x-ratelimit-remaining') ?? 'none';
+      const ms = Math.round(monotonicMs() - startedAt);
+      const summary = `replica ${this.replicas.indexOf(replica)}, ${ms} ms, ${remaining} remaining`;
+      return { status: response.status, body: await response.text(), summary };
     });
     replica.requests.add(reply);
     this.counts.requests++;
