@@ -76,8 +76,7 @@ export class ReplicaSet implements PeerLink {
 
   /** Resolves when no replica is worth a longer wait for the row. Undefined if there is none to wait for. */
   send(row: Row): Promise<unknown> | undefined {
-    const sent = this.asPushed(row);
-    const arrivals = [...this.peers.values()].flatMap(peer => peer.send(sent) ?? []);
+    const arrivals = [...this.peers.values()].flatMap(peer => peer.send(this.asPushed(row)) ?? []);
     return arrivals.length === 0 ? undefined : cacheInternalsOf(this.node).unlessPaused(Promise.all(arrivals));
   }
 

@@ -189,7 +189,9 @@ export class RowTable {
       const shelf = this.nextToShrink();
       const [id] = shelf.oldestIds();
       const row = shelf.peek(id!)!;
-      this.forget(row);
+      const hasReplacedWrite = row.loadFormat !== undefined && row.stamp > (this.clears.get(row.tags[0])?.stamp ?? 0);
+      if (shelf === this.expendable && hasReplacedWrite) this.expire(row);
+      else this.forget(row);
       if (!isLive(row)) continue;
       this.evictions++;
       this.host.onEvicted(row);

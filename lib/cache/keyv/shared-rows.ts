@@ -94,16 +94,17 @@ export class SharedRows implements Subscriber, Rows {
   }
 
   receive(row: Row): void {
-    // Each runtime keeps its own loads.
-    if (row.loadFormat !== undefined && row.loadFormat !== ownFormat()) return this.table.clock.observe(row.turn);
     const held = this.table.peek(row.id);
+    // Each runtime keeps its own loads. A higher stamp still tells of a write that this replica has missed.
+    const isForeignLoad = row.loadFormat !== undefined && row.loadFormat !== ownFormat();
+    if (isForeignLoad && (held === undefined || row.stamp <= held.stamp)) return this.table.clock.observe(row.turn);
     // A fetched value is as old as the row that has announced it.
-    const since =
-      held !== undefined && compareVersions(row, held) === 0 && held.kind === row.kind ? held.since : row.since;
+    const since = held?.kind === row.kind && compareVersions(row, held) === 0 ? held.since : row.since;
     const isStale = row.kind === 'loaded' && this.changes.isChangedByService(row.id, row.tags[0], row.since.at);
+    if (isStale || isForeignLoad) return void this.merge(asTombstone(row), 'replica');
     const isLacking = row.kind === 'state' && row.value === undefined;
     const replaced = isLacking && held?.kind === 'state' ? (held.replaced ?? held) : undefined;
-    const merged = isStale ? asTombstone(row) : { ...row, value: this.readableValue(row, held), since, replaced };
+    const merged = { ...row, value: this.readableValue(row, held), since, replaced };
     if (this.merge(merged, 'replica') && isLacking) this.replication.expectValue(row.id);
   }
 
@@ -152,8 +153,7 @@ export class SharedRows implements Subscriber, Rows {
   }
 
   ids(kind: 'key' | 'tag'): Iterable<string> {
-    const rows = this.table.rows().filter(isLive);
-    return kind === 'key' ? rows.map(({ id }) => id) : [];
+    return kind === 'key' ? this.table.rows().flatMap(row => (isLive(row) ? [row.id] : [])) : [];
   }
 
   keysWithTag(tag: string): string[] {

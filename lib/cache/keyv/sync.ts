@@ -60,8 +60,7 @@ export class Sync {
   /** Finds out whether a member is a replica. */
   meet(member: MemberId): void {
     if (member === this.node.id || this.meetings.has(member)) return;
-    const exchange = this.ask(member, {});
-    this.meetings.set(member, exchange);
+    const exchange = this.meetings.getOrInsert(member, this.ask(member, {}));
     void exchange.done.then(() => this.meetings.delete(member));
   }
 

@@ -196,3 +196,22 @@ it("two stores of one instance do not read each other's loads, and are told to u
   expect(await call(() => second.wrap('1', () => 'user'))).toBe('user');
   expect(codesOf(cluster.warnings)).toEqual(['GWYH_KEYV_NAMESPACE_SHARED']);
 });
+
+it('a deleted key stays deleted through a partition, also if its next load is evicted', async () => {
+  const cluster = createStoreCluster();
+  const [near, far] = await cluster.startReplicas(2, { store: { maxEntries: 50 } });
+  await near.call(cache => cache.set('k', 'old'));
+  cluster.isolate(far.node);
+  await cluster.pass(60_000);
+  // It takes its invalidation with it, so only the rows tell of the deletion.
+  const script = await cluster.startReplica();
+  await script.call(cache => cache.del('k').then(() => script.node.close()));
+  await near.call(cache => cache.wrap('k', () => 'new'));
+  await near.call(cache => load(cache, 60));
+  await near.call(cache => cache.wrap('k', () => 'new'));
+  await cluster.pass(600_000);
+  cluster.network.heal();
+  await cluster.until(() => cluster.isWhole);
+  await cluster.pass(2_000);
+  expect(await readAll([near, far], 'k')).not.toContain('old');
+});

@@ -89,6 +89,22 @@ it.each([10, 100_000])('Bun and Node.js each load a value of %i bytes once, unti
   expect(await read()).toEqual([undefined, undefined]);
 });
 
+it('a load on another runtime does not hide the deletion before it from a replica that was cut off', async () => {
+  const { cluster, replicas, read } = await startOnTwoRuntimes();
+  await replicas[1].call(cache => cache.set('k', 'old'));
+  cluster.isolate(replicas[1].node);
+  await cluster.pass(60_000);
+  // It takes its invalidation with it, so only the rows tell of the deletion.
+  const script = await cluster.startReplica();
+  await script.call(cache => cache.del('k').then(() => script.node.close()));
+  await replicas[0].call(cache => cache.wrap('k', () => 'new'));
+  await cluster.pass(600_000);
+  cluster.network.heal();
+  await cluster.until(() => cluster.isWhole);
+  await cluster.pass(2_000);
+  expect(await read()).toEqual([undefined, undefined]);
+});
+
 it('Bun and Node.js keep state that is equal, and miss what the other has changed', async () => {
   const { cluster, replicas, read, takeTurns } = await startOnTwoRuntimes();
   let loads = 0;
