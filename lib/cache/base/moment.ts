@@ -1,3 +1,6 @@
+/** The clocks of two hosts may differ in pace by this ratio. NTP slews each by up to 0.05 %. */
+export const CLOCK_DRIFT = 0.001;
+
 let sequence = 0;
 
 export interface Moment {

@@ -48,6 +48,7 @@ export class Totals {
     const stats = this.stats();
     if (stats === undefined) return undefined;
     const { counts, last } = this.flushes;
+    const now = this.node.clock.now();
     return {
       type: CACHE_TYPES[this.topic],
       ...freshness,
@@ -63,11 +64,7 @@ export class Totals {
       invalidationsSent: this.invalidationsSent,
       invalidationsReceived: this.invalidationsReceived,
       flushes: { ...counts },
-      lastFlush: last && {
-        reason: last.reason,
-        entries: last.entries,
-        agoMs: Math.round(this.node.clock.now() - last.at),
-      },
+      lastFlush: last && { reason: last.reason, entries: last.entries, agoMs: Math.round(now - last.at) },
     };
   }
 }

@@ -17,9 +17,8 @@ export function watchInvalidations(
   node: GwyhNode,
   listener: (seen: SeenInvalidation, origin: BroadcastMeta['origin']) => void,
 ): void {
-  node
-    .channel(CACHE_NAMESPACE, { ordered: false })
-    .onBroadcast((payload, { origin }) => listener(describe(payload), origin));
+  const channel = node.channel(CACHE_NAMESPACE, { ordered: false });
+  channel.onBroadcast((payload, { origin }) => listener(describe(payload), origin));
 }
 
 function describe(payload: Uint8Array): SeenInvalidation {

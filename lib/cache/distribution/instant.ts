@@ -1,8 +1,6 @@
 import type { GwyhNode } from '../../runtime/index.js';
+import { CLOCK_DRIFT } from '../base/moment.js';
 import type { Age } from './messages.js';
-
-/** The clocks of two hosts may differ in pace by this ratio. NTP slews each by up to 0.05 %. */
-const CLOCK_DRIFT = 0.001;
 
 /** A time on the node's clock and on `performance.now()`. */
 export interface Instant {

@@ -1,5 +1,6 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import type { MemberId } from '../base/invalidation.js';
+import { CLOCK_DRIFT } from '../base/moment.js';
 import { PageWriter } from './pages.js';
 import type { Row } from './row.js';
 
@@ -18,9 +19,6 @@ const MAX_PAGES_IN_FLIGHT = 8;
 /** A replica that lacks a load only repeats it. So a load waits no longer, ms, except behind this many rows. */
 const LOAD_WAIT_MS = 10;
 const MAX_BACKLOG = 256;
-
-/** The share by which a replica's clock may run slower than this one. */
-const MAX_DRIFT = 0.001;
 
 export interface PeerLink {
   /** Sends a page, or with no bytes asks the replica to catch up. */
@@ -79,7 +77,7 @@ export class Peer {
   /** Also refines the offset. Without that, a value that was held up by a pause would get its whole TTL again. */
   toOwnClock(sentAt: number): number {
     const now = this.node.clock.now();
-    this.offset = { ms: Math.min(now - sentAt, this.offset.ms + (now - this.offset.at) * MAX_DRIFT), at: now };
+    this.offset = { ms: Math.min(now - sentAt, this.offset.ms + (now - this.offset.at) * CLOCK_DRIFT), at: now };
     return sentAt + this.offset.ms;
   }
 

@@ -24,7 +24,7 @@ export function integer(min: number, max: number, units: Units = {}): OptionPars
 }
 
 /** The longest delay that Node.js timers support. */
-const MAX_TIMER_MS = 2_147_483_647;
+export const MAX_TIMER_MS = 2_147_483_647;
 
 export const delay = numeric(`milliseconds from 0 to ${MAX_TIMER_MS}`, n => n >= 0 && n <= MAX_TIMER_MS, MILLISECONDS);
 
