@@ -12,8 +12,7 @@ export interface Moment {
 
 /** Orders the loads, transactions and invalidations of this process. A clock can give several of them the same time. */
 export function nextSequence(): number {
-  sequence++;
-  return sequence;
+  return ++sequence;
 }
 
 export function momentOf(clock: { now(): number }): Moment {

@@ -1,12 +1,10 @@
+import { RECHECK_GROWTH } from '../base/cache-options.js';
 import { ChangeLog } from '../base/change-log.js';
 import { type Moment, momentOf } from '../base/moment.js';
 import type { Fill, Miss } from './misses.js';
 
 /** For this long after a change, ms, a value that it dropped is doubted if it comes back. */
 const DOUBT_MS = 15_000;
-
-/** Each recheck comes this many times later after the change. A higher factor saves loads, and is stale for longer. */
-const BACKOFF = 4;
 
 const MAX_DROPPED = 4;
 
@@ -97,7 +95,7 @@ export class RecentChanges {
     // A clear does not look at the values that it drops.
     const isCleared = this.histories.peek(tag)?.update!.at === changedAt;
     const isBack = isCleared || histories.some(({ dropped }) => dropped.includes(digest!));
-    return isEarly || isBack ? changedAt + Math.max(lagMs, age * BACKOFF) : Infinity;
+    return isEarly || isBack ? changedAt + Math.max(lagMs, age * RECHECK_GROWTH) : Infinity;
   }
 
   /** The application's value may be state, so only a change that is certain takes it away. */
