@@ -39,8 +39,7 @@ export class Replication {
     private readonly logger: Log,
   ) {
     this.internals = cacheInternalsOf(node);
-    const catchUpWith = (id: MemberId): Promise<unknown> => (this.sync.meetings.get(id) ?? this.sync.ask(id, {})).done;
-    this.replicas = new ReplicaSet(node, rows, catchUpWith);
+    this.replicas = new ReplicaSet(node, rows, id => (this.sync.meetings.get(id) ?? this.sync.catchUp(id, {})).done);
     this.sync = new Sync(node, rows, this.replicas);
     node.on('up', ({ id }) => {
       this.begin();
@@ -81,8 +80,8 @@ export class Replication {
   /** Call when the process has stood still. */
   catchUpAfter(pauseMs: number): void {
     const scope: SyncScope = { maxAgeMs: pauseMs + REQUEST_TIMEOUT_MS };
-    const asked = [...this.replicas.peers.values()].map(peer => ({ peer, exchange: this.sync.ask(peer.id, scope) }));
-    const answers = asked.filter(({ peer }) => !peer.isSilent).map(each => this.follow(each.peer.id, each.exchange));
+    const asked = [...this.replicas.peers.keys()].map(id => [id, this.sync.catchUp(id, scope)] as const);
+    const answers = asked.filter(([id]) => this.replicas.isResponsive(id)).map(each => this.follow(...each));
     // Their greetings name the replicas that have started meanwhile.
     const meetings = (): Promise<void>[] => [...this.sync.meetings].map(([id, exchange]) => this.follow(id, exchange));
     this.hold(Promise.all(answers).then(() => Promise.all(meetings())));
@@ -102,6 +101,7 @@ export class Replication {
 
   /** A writer that has gone may have reached only some replicas. */
   private forget(member: MemberId): void {
+    this.sync.catchUps.delete(member);
     if (!this.replicas.peers.delete(member)) return;
     for (const id of this.replicas.peers.keys()) this.sync.ask(id, { writer: member, maxAgeMs: LAST_WRITES_MS });
   }

@@ -10,6 +10,9 @@ import type { Row } from './row.js';
 const ROWS_PER_TURN = 250;
 const BYTES_PER_TURN = 262_144;
 
+/** Each long turn asks again. Without a limit for each replica, the listings would keep its turns long. */
+const MAX_CATCH_UPS = 4;
+
 /** What a replica asks for, beyond what the other knows it to lack. */
 export interface SyncScope {
   /** The rows that are this recent, ms. */
@@ -40,6 +43,8 @@ export interface Exchange {
   /** Resolves with whether all rows have come. Never rejects. */
   done: Promise<boolean>;
   replies: number;
+  /** One that is `outdated` is repeated, like one that has failed. */
+  state: 'current' | 'outdated' | 'ended';
 }
 
 /** Sends a replica the rows that it may lack. See "Repair" in docs/internals/protocol/store.md. */
@@ -48,6 +53,7 @@ export class Sync {
   hasCopy = false;
   /** The first exchanges with members that may be replicas. */
   readonly meetings = new Map<MemberId, Exchange>();
+  readonly catchUps = new Map<MemberId, Exchange[]>();
 
   constructor(
     private readonly node: GwyhNode,
@@ -64,17 +70,28 @@ export class Sync {
     void exchange.done.then(() => this.meetings.delete(member));
   }
 
+  /** Asks for what this replica has missed. Beyond the limit, has the last open exchange repeated instead. */
+  catchUp(member: MemberId, scope: SyncScope): Exchange {
+    const open = this.catchUps.get(member)?.filter(({ state }) => state !== 'ended') ?? [];
+    if (open.length < MAX_CATCH_UPS) open.push(this.ask(member, scope));
+    else open.at(-1)!.state = 'outdated';
+    this.catchUps.set(member, open);
+    return open.at(-1)!;
+  }
+
   /** Repeats the request until it has succeeded, or the member has gone. */
   ask(member: MemberId, scope: SyncScope): Exchange {
-    const exchange: Exchange = { done: Promise.resolve(false), replies: 0 };
+    const exchange: Exchange = { done: Promise.resolve(false), replies: 0, state: 'current' };
     const repeat = async (): Promise<boolean> => {
       let result = await this.askOnce(member, scope, exchange);
-      while (result === 'failed' && !this.node.isClosed) {
+      while ((result === 'failed' || exchange.state === 'outdated') && !this.node.isClosed) {
         await pause(this.node, RETRY_MS);
         if (!this.replicas.isAlive(member)) break;
+        exchange.state = 'current';
         // The member may take the rows of the failed attempt for delivered.
         result = await this.askOnce(member, { maxAgeMs: Infinity, withValues: scope.withValues ?? false }, exchange);
       }
+      exchange.state = 'ended';
       return result === 'complete';
     };
     exchange.done = repeat();

@@ -53,6 +53,24 @@ it.each([900, 3_000, 30_000, 200_000])('the first read after a pause of %i ms is
   expect(await readAll(replicas, 'k')).toEqual([1, 1, 1]);
 });
 
+it('replicas whose every turn is long do not pile up repairs, and recover', async () => {
+  const { replicas, network } = await start();
+  await replicas[0].call(cache => cache.mset(Array.from({ length: 3_000 }, (_, i) => ({ key: `${i}`, value: i }))));
+  await network.run(10_000);
+  const running = () => Math.max(...replicas.map(({ node }) => node.metrics().requestsRunning));
+  let most = 0;
+  for (let turn = 0; turn < 20; turn++) {
+    for (const replica of replicas) replica.freeze(1_000);
+    if (turn === 15) void replicas[0].begin(change);
+    await network.run(1_000.1);
+    most = Math.max(most, running());
+  }
+  expect(most).toBeLessThanOrEqual(12);
+  await network.run(10_000);
+  expect(running()).toBe(0);
+  for (const replica of replicas) expect(await readState(replica)).toEqual(CHANGED);
+});
+
 it('a value that waits in a paused replica does not outlive its TTL', async () => {
   const { replicas, network } = await start();
   replicas[2].freeze(500);
