@@ -24,6 +24,8 @@ export interface Placement {
 
 const connected = new WeakSet<Wrapper>();
 
+const storesOf = (provider: unknown): unknown[] => [ownValue(provider, 'stores')].flat();
+
 /** @param isStore recognizes the store, which may be behind a Proxy. */
 export function findPlacement(node: GwyhNode, isStore: (candidate: unknown) => boolean): Placement {
   const providers = cacheInternalsOf(node).listProviders?.() ?? [];
@@ -58,8 +60,4 @@ export function bypassSerializer(keyv: Wrapper): void {
   keyv.serialize = undefined;
   // Keyv 5 takes an object from its store as deserialized in `get()`, but not in `getManyRaw()` and `iterator()`.
   keyv.deserializeData = async data => (typeof data === 'string' ? deserializeData.call(keyv, data) : data);
-}
-
-function storesOf(provider: unknown): unknown[] {
-  return [ownValue(provider, 'stores')].flat();
 }

@@ -69,9 +69,10 @@ export class ReplicaSet implements PeerLink {
     return this.peers.get(member!)?.isSilent === false;
   }
 
-  /** What counts in place of a row whose value could not be fetched. A holder that answers has evicted it. */
-  fallbackFor({ holder, replaced }: Row): Row | undefined {
-    return replaced?.value !== undefined && isLive(replaced) && !this.isResponsive(holder) ? replaced : undefined;
+  /** What counts in place of a row without its value, for a read that needs `wanted`. A holder that answers has evicted it. */
+  fallbackFor({ id, holder, replaced }: Row, wanted?: Row): Row | undefined {
+    if (replaced?.value === undefined || !isLive(replaced)) return undefined;
+    return this.rows.table.lacksValue(id, wanted) && this.isResponsive(holder) ? undefined : replaced;
   }
 
   /** Resolves when no replica is worth a longer wait for the row. Undefined if there is none to wait for. */
@@ -86,21 +87,24 @@ export class ReplicaSet implements PeerLink {
     return isLarge ? { ...row, value: undefined } : row;
   }
 
-  /** Asks the row's holder for its value, and for state the other replicas too, until it has come. */
-  fetch({ id, kind, holder }: Row): Promise<void> {
-    const ask = async (): Promise<void> => {
-      const others = kind === 'state' ? this.peers.keys() : [];
-      for (const member of new Set([holder!, ...others])) {
-        if (!this.rows.table.lacksValue(id)) return;
-        if (this.peers.get(member)?.isSilent) continue;
-        const reply = this.request('fetch', member, Buffer.from(JSON.stringify(id))).then(
-          payload => this.receive(payload, member),
-          () => undefined,
-        );
-        if (!(await endsWithin(this.node, SILENCE_MS, reply))) this.noteSilence(member);
-      }
-    };
-    return this.fetches.getOrInsertComputed(id, () => ask().finally(() => this.fetches.delete(id)));
+  /** Gets the row's value, or a later one. A fetch that is under way may bring an earlier one. */
+  async fetch(wanted: Row): Promise<void> {
+    await this.fetches.get(wanted.id);
+    if (!this.rows.table.lacksValue(wanted.id, wanted)) return;
+    const latest = this.rows.table.peek(wanted.id)!;
+    await this.fetches.getOrInsertComputed(latest.id, id => this.askFor(latest).finally(() => this.fetches.delete(id)));
+  }
+
+  /** Asks the row's holder, and for state the other replicas too, until the value has come. */
+  private async askFor(row: Row): Promise<void> {
+    const others = row.kind === 'state' ? this.peers.keys() : [];
+    for (const member of new Set([row.holder!, ...others])) {
+      if (!this.rows.table.lacksValue(row.id, row)) return;
+      if (this.peers.get(member)?.isSilent) continue;
+      const reply = this.request('fetch', member, Buffer.from(JSON.stringify(row.id))).catch(() => undefined);
+      const received = reply.then(page => page && this.receive(page, member));
+      if (!(await endsWithin(this.node, SILENCE_MS, received))) this.noteSilence(member);
+    }
   }
 
   noteSilence(member: MemberId): void {

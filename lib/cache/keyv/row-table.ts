@@ -98,9 +98,10 @@ export class RowTable {
     return this.state.peek(id) ?? this.expendable.peek(id) ?? this.tombstones.peek(id);
   }
 
-  /** Whether the key has a value that only other replicas hold. */
-  lacksValue(id: string): boolean {
+  /** Whether the key has a value that only other replicas hold. With `wanted`, any value from that version on will do. */
+  lacksValue(id: string, wanted?: Row): boolean {
     const row = this.peek(id);
+    if (wanted && row?.replaced?.value && compareVersions(row.replaced, wanted) >= 0) return false;
     return row !== undefined && row.value === undefined && isLive(row);
   }
 

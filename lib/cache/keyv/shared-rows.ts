@@ -105,7 +105,10 @@ export class SharedRows implements Subscriber, Rows {
     const isLacking = row.kind === 'state' && row.value === undefined;
     const replaced = isLacking && held?.kind === 'state' ? (held.replaced ?? held) : undefined;
     const merged = { ...row, value: this.readableValue(row, held), since, replaced };
-    if (this.merge(merged, 'replica') && isLacking) this.replication.expectValue(row.id);
+    // The values of a key that changes all the time may each arrive after the next announcement.
+    const isOvertaken = held?.replaced && compareVersions(row, held.replaced) >= 0 && compareVersions(row, held) < 0;
+    if (row.kind === 'state' && !isLacking && isOvertaken) this.table.merge({ ...held, replaced: merged });
+    else if (this.merge(merged, 'replica') && isLacking) this.replication.expectValue(row.id);
   }
 
   offer(row: Row): Row | undefined {

@@ -178,6 +178,7 @@ export class StoreEntries {
       const isOwnChange = isOwn && (row === undefined || compareVersions(later, row) !== 0);
       if (!isOwnChange) row = shared.find(id);
     }
+    const wanted = row;
     if (row !== undefined && row.value === undefined) {
       await cacheInternalsOf(this.node).unlessPaused(replication.replicas.fetch(row));
       row = shared.find(id);
@@ -188,7 +189,7 @@ export class StoreEntries {
       row = shared.find(id);
       if (row !== undefined && shared.isHidden(row, readSequence)) return undefined;
     }
-    if (row?.replaced !== undefined) row = replication.replicas.fallbackFor(row);
+    if (row?.replaced !== undefined) row = replication.replicas.fallbackFor(row, wanted);
     if (row?.value === undefined || this.isOthersLoad(row)) return undefined;
     const value = shared.values.decode(row.value);
     return value === undefined ? undefined : { value, expiresAt: row.expiresAt, isText: row.value.isText };

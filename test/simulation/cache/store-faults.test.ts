@@ -71,6 +71,27 @@ it('replicas whose every turn is long do not pile up repairs, and recover', asyn
   for (const replica of replicas) expect(await readState(replica)).toEqual(CHANGED);
 });
 
+it.each([
+  ['has long turns', { latencyMs: 0.5, turnMs: 1_000, bytes: 0 }],
+  ['is far away', { latencyMs: 40, turnMs: 0, bytes: 5_000 }],
+])(
+  'a replica that %s never misses state that is rewritten all the time',
+  async (_name, { latencyMs, turnMs, bytes }) => {
+    const { replicas, network } = await start();
+    const [writer, , reader] = replicas;
+    network.conditions = () => ({ latencyMs });
+    const reads = [];
+    for (let step = 0; step < 300; step++) {
+      if (turnMs > 0 && step % 50 === 0) reader.freeze(turnMs);
+      void writer.begin(cache => cache.set('changed', [step, 'x'.repeat(bytes)]));
+      reads.push(reader.begin(cache => cache.get('changed')));
+      await network.run(20.002);
+    }
+    const values = await network.until(Promise.all(reads));
+    expect(values.filter(value => value === undefined)).toHaveLength(0);
+  },
+);
+
 it('a value that waits in a paused replica does not outlive its TTL', async () => {
   const { replicas, network } = await start();
   replicas[2].freeze(500);
