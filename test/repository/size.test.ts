@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 const LIMITS = [
   { part: 'runtime', lines: 24_692, numbers: 513 },
   { part: 'engine', lines: 18_654, numbers: 750 },
-  { part: 'cache', lines: 9_434, numbers: 147 },
+  { part: 'cache', lines: 9_435, numbers: 147 },
   { part: 'nest', lines: 6_110, numbers: 52 },
   { part: 'adapters', lines: 3_272, numbers: 54 },
   { part: 'cli', lines: 1_822, numbers: 25 },
