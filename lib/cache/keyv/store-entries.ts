@@ -178,17 +178,18 @@ export class StoreEntries {
       const isOwnChange = isOwn && (row === undefined || compareVersions(later, row) !== 0);
       if (!isOwnChange) row = shared.find(id);
     }
+    // Missing invalidations are worth a short wait. After that, state is still better than none.
+    let readSequence: number | undefined;
+    if (row !== undefined && client.freshness.hides(row.since)) {
+      readSequence = await client.freshness.waitFor(row.since);
+      row = shared.find(id);
+    }
     const wanted = row;
     if (row !== undefined && row.value === undefined) {
       await cacheInternalsOf(this.node).unlessPaused(replication.replicas.fetch(row));
       row = shared.find(id);
     }
-    // Missing invalidations are worth a short wait. After that, state is still better than none.
-    if (row !== undefined && client.freshness.hides(row.since)) {
-      const readSequence = await client.freshness.waitFor(row.since);
-      row = shared.find(id);
-      if (row !== undefined && shared.isHidden(row, readSequence)) return undefined;
-    }
+    if (row !== undefined && shared.isHidden(row, readSequence)) return undefined;
     if (row?.replaced !== undefined) row = replication.replicas.fallbackFor(row, wanted);
     if (row?.value === undefined || this.isOthersLoad(row)) return undefined;
     const value = shared.values.decode(row.value);

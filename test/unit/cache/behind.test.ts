@@ -4,6 +4,7 @@ import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { gate, readThrough, startLoad } from '../../support/nodes/cache-cluster.js';
 import { holdChannelMessages } from '../../support/nodes/late-channels.js';
 import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
+import { createStoreCluster } from '../../support/nodes/store-cluster.js';
 
 /** Its invalidation is too long to be repeated. */
 const CHANGED = '€'.repeat(100);
@@ -169,6 +170,25 @@ it('a Keyv store lists its hidden keys, so that they can be deleted', async () =
   }
   await cluster.outcome(list());
   expect(listed).toContainEqual(['kept', undefined]);
+});
+
+it('a Keyv store does not return the state that a late deletion has removed, if the key is set meanwhile', async () => {
+  const cluster = createStoreCluster();
+  const { network } = cluster;
+  const [writer, reader] = await cluster.startReplicas(2);
+  const [admin] = await cluster.startReplicas(1, { service: 'admin' });
+  await writer.call(cache => cache.set('k', 'old'));
+  await network.run(500);
+  network.conditions = (from, to) => ({
+    latencyMs: from.address !== admin.host ? 3 : to.address === reader.host ? 15 : 40,
+  });
+  await admin.call(cache => cache.del('k'));
+  const { freshness } = InvalidationBus.of(reader.node);
+  freshness.opened(admin);
+  network.schedule(network.now() + 15.5, () => freshness.closed(admin));
+  const large = 'new'.repeat(10_000);
+  network.schedule(network.now() + 10, () => void writer.begin(cache => cache.set('k', large)));
+  expect(await reader.call(cache => cache.get('k'))).toBeOneOf([undefined, large]);
 });
 
 it('staleMs does not serve a hidden value', async () => {
