@@ -16,7 +16,7 @@ const WAIT_STEPS = 4;
 /** Further rows wait, and then share pages. */
 const MAX_PAGES_IN_FLIGHT = 8;
 
-/** A replica that lacks a load only repeats it. So a load waits no longer, ms, except behind this many rows. */
+/** A replica can repeat a load that it lacks. So a load waits only this many ms, unless over `MAX_BACKLOG` rows are queued. */
 const LOAD_WAIT_MS = 10;
 const MAX_BACKLOG = 256;
 

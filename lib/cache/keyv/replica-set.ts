@@ -69,7 +69,7 @@ export class ReplicaSet implements PeerLink {
     return this.peers.get(member!)?.isSilent === false;
   }
 
-  /** What counts in place of a row without its value, for a read that needs `wanted`. A holder that answers has evicted it. */
+  /** Returns the state that this row has replaced, if that is at least version `wanted`, or the row's holder is silent or gone. */
   fallbackFor({ id, holder, replaced }: Row, wanted?: Row): Row | undefined {
     if (replaced?.value === undefined || !isLive(replaced)) return undefined;
     return this.rows.table.lacksValue(id, wanted) && this.isResponsive(holder) ? undefined : replaced;

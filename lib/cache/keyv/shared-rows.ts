@@ -20,7 +20,7 @@ import { digestOfValue, StoredValues } from './stored-values.js';
 /** How long a replica remembers that a value is on its way, if it never comes, ms. */
 const ANNOUNCED_MS = 12 * REQUEST_TIMEOUT_MS;
 
-const OTHER_RUNTIME = 'GwyhKeyvStore misses what set() has stored, because only some replicas run on Bun.';
+const OTHER_RUNTIME = 'GwyhKeyvStore cannot share set() values between Bun and Node.js. Use one runtime.';
 
 const byNode = new WeakMap<object, SharedRows>();
 

@@ -10,7 +10,7 @@ import type { Row } from './row.js';
 const ROWS_PER_TURN = 250;
 const BYTES_PER_TURN = 262_144;
 
-/** Each long turn asks again. Without a limit for each replica, the listings would keep its turns long. */
+/** Open exchanges with one replica. Each long turn starts another, and too many would keep the turns long. */
 const MAX_CATCH_UPS = 4;
 
 /** What a replica asks for, beyond what the other knows it to lack. */
